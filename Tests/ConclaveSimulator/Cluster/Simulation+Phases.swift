@@ -29,6 +29,7 @@ extension Simulation {
             }
         case .done: return
         }
+        if world.time >= phaseDeadline { phase = .done }
         if phase != .done { world.queue.plan(.phase, 0, stamp: 0, at: world.time + Self.lookEvery) }
     }
 

@@ -57,7 +57,8 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     package mutating func run() -> RunReport {
         begin()
         while phase != .done, world.violation == nil, step() {}
-        if world.violation == nil { judgeHistory() }
+        if world.violation == nil, options.hasJudges { judgeHistory() }
+        concludeSteps()
         return report()
     }
 
@@ -138,6 +139,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
             }
             servers[process] = nil
             world.judge.ended(server: process)
+            world.tap(.crashed)
         } else if let client = clients[process - options.servers] {
             buried.append(.init(record: client.record, journal: client.journal, isAlive: false))
             buriedWrites += client.answeredWrites

@@ -22,6 +22,8 @@ package struct SimulationOptions: Sendable, Equatable {
     package var timerJitterMicroseconds: Int64 = 500
     /// More events than this are a process that never rests.
     package var eventLimit = 20_000_000
+    /// Whether a broken promise ends the run. If not, only a ``StepChecker`` can fail it.
+    package var hasJudges = true
 
     package init(seed: UInt64) { self.seed = seed }
 

@@ -15,6 +15,8 @@ package struct World: Sendable {
     package internal(set) var digest = TraceDigest()
     package internal(set) var trace: Trace?
     package internal(set) var faultCounts = FaultCounts()
+    /// They hear every step of the servers, and know nothing of the judge.
+    package var checkers: [any StepChecker] = []
 
     var queue = EventQueue()
     var processes: [ProcessState]
@@ -128,7 +130,7 @@ package struct World: Sendable {
 
     /// Reports that a promise is broken; the first report ends the run.
     package mutating func fail(_ broken: Violation) {
-        guard violation == nil else { return }
+        guard violation == nil, options.hasJudges else { return }
         violation = broken
         note("VIOLATION \(broken)")
     }

@@ -21,6 +21,10 @@ struct Arguments {
     var planted: String?
     /// Servers have small limits, and clients try them.
     var triesLimits = false
+    /// Every step is checked against the model of ZAB.
+    var checksSpecification = false
+    /// The simulator's own judges are on.
+    var hasJudges = true
     /// All bugs, one after another.
     var wantsTable = false
     var replay: UInt64?
@@ -34,6 +38,14 @@ struct Arguments {
         while let name = rest.popFirst() {
             if name == "--help" || name == "-h" {
                 wantsHelp = true
+                continue
+            }
+            if name == "--specification" {
+                checksSpecification = true
+                if rest.first == "only" {
+                    hasJudges = false
+                    rest.removeFirst()
+                }
                 continue
             }
             if name == "--limits" {
@@ -64,6 +76,9 @@ struct Arguments {
             }
         }
         if let planted, !bugs.contains(planted) { throw Mistake(message: "no bug is called \(planted)") }
+        if checksSpecification, servers == 1, observers ?? 0 == 0 {
+            throw Mistake(message: "the specification knows no server that stands alone")
+        }
     }
 
     /// The bugs that can be planted.
@@ -127,7 +142,7 @@ struct Arguments {
         let families = possible.isEmpty ? recipes : possible
         let options = options()
         return RecipeSweep(
-            profile, servers: .init(), clients: .init(families: families, planted: bug)
+            profile, servers: checked(.init()), clients: .init(families: families, planted: bug)
         ) { seed in
             RecipeSweep.shortened(options(seed))
         }
@@ -138,14 +153,21 @@ struct Arguments {
         // That bug shows only there.
         let triesLimits = triesLimits || bug == .takesShorterPackets
         return ClusterSweep(
-            profile, servers: .init(planted: bug, triesLimits: triesLimits),
+            profile, servers: checked(.init(planted: bug, triesLimits: triesLimits)),
             clients: .init(planted: bug, triesLimits: triesLimits), options: options())
     }
 
+    private func checked(_ setup: ReplicaServer.Setup) -> ReplicaServer.Setup {
+        var setup = setup
+        setup.checksSpecification = checksSpecification
+        return setup
+    }
+
     private func options() -> @Sendable (UInt64) -> SimulationOptions {
-        let (servers, observers) = (servers, observers)
+        let (servers, observers, hasJudges) = (servers, observers, hasJudges)
         return { seed in
             var options = SimulationOptions.drawn(seed: seed)
+            options.hasJudges = hasJudges
             if let servers {
                 options.servers = servers
                 options.observers = 0
@@ -165,6 +187,7 @@ struct Arguments {
         if let observers { command += " --observers \(observers)" }
         if let recipes { command += " --recipes \(Self.names(recipes))" }
         if triesLimits { command += " --limits" }
+        if checksSpecification { command += hasJudges ? " --specification" : " --specification only" }
         if let planted { command += " --planted \(planted)" }
         return command
     }
@@ -190,6 +213,9 @@ struct Arguments {
           --recipes        clients use recipes, instead of only reading and writing nodes
           --recipes NAMES  these recipes: \(RecipeFamily.allCases.map(\.rawValue).joined(separator: ","))
           --limits         servers take no more than some thousand bytes, some less than others, and clients try that
+          --specification  every step is also checked against the published model of ZAB
+          --specification only
+                           by nothing else; --planted then takes the bugs of consensus
           --planted        with every planted bug, one after another: prints how many runs each took to find
           --planted NAME   with a planted bug, up to the run that finds it:
                            \(PlantedBug.allCases.map(\.rawValue).joined(separator: "\n                           "))

@@ -1,3 +1,4 @@
+import ClusterSimulation
 import ConclaveSimulator
 
 /// Many seeds under several profiles of faults, as many clusters at a time as there are processors.
@@ -84,6 +85,10 @@ struct Campaign {
             progress.print("\(profile.name): \(reports[index]), \(times[index].inSeconds) of one processor")
         }
         let total = total
+        if arguments.checksSpecification {
+            let counts = SpecificationChecker.Tally.allCases.map { "\(total.tallies[$0.rawValue] ?? 0) \($0.rawValue)" }
+            progress.print("specification: \(counts.joined(separator: ", "))")
+        }
         let expected = Set(arguments.profiles.flatMap(\.kinds))
         let missing = total.faults.missing.filter { expected.contains($0) }
         let never = missing.isEmpty ? "" : ", never: \(missing.map { "\($0)" }.joined(separator: " "))"

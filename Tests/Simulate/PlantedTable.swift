@@ -18,7 +18,7 @@ struct PlantedTable {
 
     init(_ arguments: Arguments) {
         self.arguments = arguments
-        bugs = arguments.bugs
+        bugs = arguments.hasJudges || arguments.recipes != nil ? arguments.bugs : PlantedBug.consensus.map(\.rawValue)
     }
 
     /// - Returns: whether each bug was found.

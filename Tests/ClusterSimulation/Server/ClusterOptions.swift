@@ -11,31 +11,36 @@ struct ClusterOptions: Sendable {
 
     let servers: Int
     let observers: Int
-    let commitLogCount: Int
-    let snapshotEvery: Int
+    var commitLogCount: Int
+    var snapshotEvery: Int
     /// Of each server, by number: one that sends snapshots may be followed by one that sends logs.
     let snapshotSizeFactors: [Double]
     let diskBacklogBytes: Int
-    let burstBytes: Int
-    let sliceBytes: Int
+    var burstBytes: Int
+    var sliceBytes: Int
     let historyBytes: Int
     let batchLimit: Int
     let followersServeObservers: Bool
     /// How often old files are removed.
     let purgeMilliseconds: Int64
     /// How often a snapshot finds no room.
-    let shortagePerMille: Int64
+    var shortagePerMille: Int64
     /// How often empty containers are removed.
-    let containerMilliseconds: Int64
+    var containerMilliseconds: Int64
     /// What each server takes from clients, in runs that try limits; else what servers take by default.
     let sizes: [SizeLimits]
-    let leaderTimeoutMilliseconds: Int64
-    let leaseMilliseconds: Int64
-    let triesLeases: Bool
+    var leaderTimeoutMilliseconds: Int64
+    var leaseMilliseconds: Int64
+    var triesLeases: Bool
     /// Snapshots, purges and the ends of logs come as where no configuration speaks of them.
-    let hasDefaultUpkeep: Bool
+    var hasDefaultUpkeep: Bool
     /// The server that knows nothing of heartbeats and leases, like one of Apache's; in most runs there is none of that number.
     let plainServer: Int64
+    // No seed draws these; see ``ReplicaServer/Setup/adjust``.
+    var groups: [EnsembleConfiguration.Group] = []
+    var weights: [EnsembleConfiguration.Weight] = []
+    var readOnlyMode = false
+    var forceSnapshotSync = false
 
     init(_ options: SimulationOptions, triesLimits: Bool = false) {
         servers = options.servers
@@ -141,7 +146,7 @@ struct ClusterOptions: Sendable {
                 let weights = voters.suffix(observers).map { EnsembleConfiguration.Weight(server: $0, weight: 2) }
                 return try EnsembleConfiguration(
                     members: members, groups: [.init(id: 1, members: voters)], weights: weights)
-            default: return try EnsembleConfiguration(members: members)
+            default: return try EnsembleConfiguration(members: members, groups: groups, weights: weights)
             }
         } catch {
             preconditionFailure("the configuration of the run is wrong: \(error)")
@@ -167,6 +172,7 @@ struct ClusterOptions: Sendable {
         options.snapshotSizeFactor = snapshotSizeFactors[Int(id.rawValue) - 1]
         // It takes one that sends snapshots, and one that got one and sends its logs.
         if planted == .handsOnGaps { options.snapshotSizeFactor = Int(id.rawValue) == servers ? 0 : -1 }
+        options.forceSnapshotSync = forceSnapshotSync
         options.learnerBurstBytes = burstBytes
         options.diskBacklogBytes = diskBacklogBytes
         options.connectTimeoutMilliseconds = 1_000
@@ -179,6 +185,7 @@ struct ClusterOptions: Sendable {
         options.tickMilliseconds = Self.tickMilliseconds
         options.serverID = UInt8(truncatingIfNeeded: id.rawValue)
         options.hashSeed = hashSeed
+        options.readOnlyMode = readOnlyMode
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
         return options

@@ -40,6 +40,7 @@ extension ReplicaServer {
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
+        tap(received: bytes, on: link, &world)
         let id = LinkID(rawValue: link.rawValue)
         if let connection = connections[link] {
             replica?.server.received(bytes, on: connection, at: Self.moment(world, planted))
@@ -56,6 +57,7 @@ extension ReplicaServer {
             blocked.removeAll { $0 == connection }
             replica?.server.connectionClosed(connection, at: Self.moment(world, planted))
         } else if let peer = peers.removeValue(forKey: id) {
+            tap(closed: peer, &world)
             replica?.handle(.closed(id, peer.port), at: Self.moment(world, planted))
         }
         work(&world)
@@ -87,16 +89,20 @@ extension ReplicaServer {
                 isElection ? tampered(election: bytes) : tampered(quorum: bytes, toLeader: peer.isToLeader), id, peer,
                 &world)
         case .stream(let id, let bytes):
-            if let peer = peers[id] { send(tampered(snapshot: bytes, for: id), id, peer, &world) }
+            if let peer = peers[id] { send(tampered(snapshot: bytes, for: id), id, peer, isSnapshot: true, &world) }
         case .close(let id, let reason):
             world.note("closes \(id): \(reason)")
             if triesLimits, reason.hasPrefix("bad packet") { world.fail(Self.fits, reason) }
+            if let peer = peers[id] { tap(closed: peer, &world) }
             if let peer = peers.removeValue(forKey: id) { world.close(peer.link) }
         case .setReading(let id, let isReading): if let peer = peers[id] { world.setReading(isReading, on: peer.link) }
         }
     }
 
-    private mutating func send(_ bytes: [UInt8], _ id: LinkID, _ peer: Peer, _ world: inout World) {
+    private mutating func send(
+        _ bytes: [UInt8], _ id: LinkID, _ peer: Peer, isSnapshot: Bool = false, _ world: inout World
+    ) {
+        tap(sent: bytes, to: peer, isSnapshot: isSnapshot, &world)
         world.send(bytes, on: peer.link)
         // Told at once if everything has left, otherwise when it has.
         if world.hasRoom(peer.link) { replica?.handle(.drained(id, peer.port), at: Self.moment(world, planted)) }
@@ -149,6 +155,7 @@ extension ReplicaServer {
             output.reserveCapacity(bytes.count)
             for index in bytes.indices { output.append(bytes[index]) }
         }
+        world.tap(.answered(output, link.connection))
         if !output.isEmpty { world.send(tampered(replies: output), on: link) }
     }
 }

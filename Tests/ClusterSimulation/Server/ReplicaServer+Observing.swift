@@ -9,6 +9,7 @@ import ConclaveWire
 /// What the judge is told.
 extension ReplicaServer {
     mutating func changed(_ role: ServingRole, _ world: inout World) {
+        tap(role, &world)
         switch role {
         case .none, .readOnly:
             observeApplied(through: replica?.server.servedThrough ?? .zero, &world)
@@ -33,6 +34,7 @@ extension ReplicaServer {
     }
 
     private mutating func observe(_ step: StorageStep, _ world: inout World) {
+        tap(step, &world)
         switch step {
         case .append(let proposal):
             let transaction = proposal.transaction
@@ -61,6 +63,7 @@ extension ReplicaServer {
 
     /// Tells of what the disk has.
     mutating func observe(_ report: StorageReport, _ world: inout World) {
+        tap(report, &world)
         switch report {
         case .appended(let receipt, _, _): world.observe(.durable(through: receipt.through))
         case .acceptedEpochSaved(let epoch): world.observe(.acceptedEpoch(epoch))
@@ -83,6 +86,7 @@ extension ReplicaServer {
     /// Tells of everything that was applied and shown since the last call.
     mutating func observeApplied(_ world: inout World) {
         guard shownThrough != nil, let last = replica?.server.tree.lastProcessed else { return }
+        if last != shownThrough { world.tap(.delivered(through: last)) }
         observeApplied(through: last, &world)
     }
 

@@ -16,6 +16,10 @@ package struct ReplicaServer: SimulatedServer {
         package var planted: PlantedBug?
         /// Servers take no more than some thousand bytes, some of them less than others.
         package var triesLimits: Bool
+        /// Every step is checked against the model of ZAB.
+        package var checksSpecification = false
+        /// Changes what the seed has drawn.
+        var adjust: (@Sendable (inout ClusterOptions) -> Void)?
 
         package init(planted: PlantedBug? = nil, triesLimits: Bool = false) {
             self.planted = planted
@@ -63,6 +67,7 @@ package struct ReplicaServer: SimulatedServer {
     /// The end of the history when the last epoch was adopted.
     var adopted = Zxid.zero
     var shownThrough: Zxid?
+    var isReadOnly = false
     var acknowledging = QuorumPacketDecoder()
     /// Something was done for clients that may have given the node work.
     var hasClientWork = false
@@ -78,8 +83,11 @@ package struct ReplicaServer: SimulatedServer {
         let index = world.process
         id = ServerID(rawValue: Int64(index) + 1)
         planted = setup.planted
-        cluster = ClusterOptions(world.options, triesLimits: setup.triesLimits)
+        var cluster = ClusterOptions(world.options, triesLimits: setup.triesLimits)
+        setup.adjust?(&cluster)
+        self.cluster = cluster
         triesLimits = setup.triesLimits
+        if setup.checksSpecification { attachSpecification(&world) }
         let seed = world.random.next()
         let isForgotten = setup.planted == .startsEmpty && seed % 8 == 0
         var store = Store(
@@ -111,6 +119,7 @@ package struct ReplicaServer: SimulatedServer {
         world.observe(.recovered(through: lastLogged))
         world.observe(.acceptedEpoch(epochs.accepted))
         world.observe(.currentEpoch(epochs.current))
+        world.tap(.started(acceptedEpoch: epochs.accepted, currentEpoch: epochs.current, last: lastLogged))
         let server = ServerMachine(
             options: cluster.server(id, hashSeed: seed), tree: loader.tree, commandWords: [],
             at: Moment(world.now, world.wall))

@@ -1,0 +1,49 @@
+import ConclaveCore
+import ConclaveSimulator
+import ConclaveTree
+import ConclaveWire
+
+/// In the model SNAP carries a prefix of the history. A real one must carry the state that this prefix leads to.
+enum SnapshotCheck {
+    /// Cost: the prefix is replayed from its beginning.
+    static func compare(_ bytes: [UInt8], with prefix: ArraySlice<History.Entry>) throws(Rejection) {
+        let last = prefix.last?.zxid ?? .zero
+        var replayed = TreeLoader(options: TreeOptions())
+        let sent: TreeLoader
+        do throws(DecodingError) {
+            for entry in prefix { replayed.replay(try Proposal(body: entry.value).transaction) }
+            sent = try load(bytes, at: last)
+        } catch {
+            throw Rejection("LeaderSyncFollower", "the snapshot at \(last) cannot be read: \(error)")
+        }
+        try require(
+            sent.tree.sessions == replayed.tree.sessions, "LeaderSyncFollower",
+            "the snapshot at \(last) has other sessions than the history")
+        try require(
+            sent.problems.isEmpty && sent.tree.digest == replayed.tree.digest, "LeaderSyncFollower",
+            "the snapshot at \(last) has other nodes than the history")
+    }
+
+    private static func load(_ bytes: [UInt8], at zxid: Zxid) throws(DecodingError) -> TreeLoader {
+        var (decoder, loader) = (SnapshotStreamDecoder(), TreeLoader(options: TreeOptions()))
+        decoder.append(bytes.span)
+        loader.beginSnapshot()
+        while let batch = try decoder.next() {
+            let bytes = batch.bytes
+            let span = bytes.span
+            for record in batch.records {
+                switch record {
+                case .session(let session): loader.session(session.id, timeoutMilliseconds: session.timeoutMilliseconds)
+                case .acl(let entry): loader.acl(key: entry.key, entry.acl)
+                case .node(let node):
+                    let data: Span<UInt8>? = if let range = node.data { span.extracting(range) } else { nil }
+                    // A node without a parent is among the loader's problems.
+                    _ = loader.node(path: span.extracting(node.path), data: data, aclKey: node.aclKey, stat: node.stat)
+                }
+            }
+        }
+        guard decoder.isComplete else { throw .invalid("a snapshot without its end") }
+        loader.endSnapshot(zxid: zxid, digest: nil)
+        return loader
+    }
+}

@@ -1,0 +1,48 @@
+import ConclaveCore
+import ConclaveSimulator
+import ConclaveWire
+
+/// An addition to the model, which has no reads: a server answers a client's sync only when it has delivered everything that
+/// any server had delivered when the sync came.
+struct SyncRule: Sendable {
+    private struct Client: Sendable {
+        var requests = FrameDecoder()
+        var hasConnected = false
+        /// Syncs without an answer, by xid: how many transactions were delivered when they came.
+        var syncs: [Int32: Int] = [:]
+
+        mutating func read(_ bytes: [UInt8], delivered: Int) {
+            requests.append(bytes.span)
+            // What cannot be read is no sync.
+            while let frame = try? requests.nextFrame() {
+                var reader = ByteReader(requests.buffer, in: frame)
+                if hasConnected, let header = try? RequestHeader(from: &reader), header.operation == .sync {
+                    syncs[header.xid] = delivered
+                }
+                hasConnected = true
+            }
+        }
+    }
+
+    private var clients: [ServerStep.Connection: Client] = [:]
+
+    /// - Parameter delivered: how many transactions the foremost server has delivered.
+    mutating func asked(_ bytes: [UInt8], on connection: ServerStep.Connection, delivered: Int) {
+        clients[connection, default: Client()].read(bytes, delivered: delivered)
+    }
+
+    /// - Parameter delivered: how many transactions the server that answers has delivered.
+    mutating func answered(_ bytes: [UInt8], on connection: ServerStep.Connection, delivered: Int) throws(Rejection) {
+        guard clients[connection]?.syncs.isEmpty == false else { return }
+        var replies = FrameDecoder()
+        replies.append(bytes.span)
+        // What cannot be read is no answer.
+        while let frame = try? replies.nextFrame() {
+            var reader = ByteReader(replies.buffer, in: frame)
+            guard let header = try? ReplyHeader(from: &reader),
+                let due = clients[connection]?.syncs.removeValue(forKey: header.xid), header.error == .ok
+            else { continue }
+            try require(delivered >= due, "FreshSync", "answers a sync with \(delivered) of \(due) transactions")
+        }
+    }
+}

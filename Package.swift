@@ -156,7 +156,7 @@ let package = Package(
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
                 "ConclaveReplica", "ConclaveIdentity",
-                "ConclaveSimulator",
+                "ConclaveSimulator", "TestLanes",
             ],
             swiftSettings: strict),
         .testTarget(

@@ -30,7 +30,7 @@ package enum ReplicaAction: Sendable {
     case link(LinkAction)
     /// Another configuration holds: write it down.
     case adopt(EnsembleConfiguration)
-    /// A configuration that will hold if its transaction is committed.
+    /// A configuration that will hold if its transaction is committed; the one in force if a change has come to nothing.
     case announced(EnsembleConfiguration)
     /// The role has changed, for whoever watches the server.
     case roleChanged(ServingRole)

@@ -50,8 +50,14 @@ package struct ReplicaMachine: Sendable {
     var designated: ServerID?
 
     var elector: Elector
+    var healing = Healing()
     /// Proposed, not in force.
     var pendingConfiguration: EnsembleConfiguration?
+    /// No configuration in force has listed this server yet. It must keep the list that a person has written: it could not
+    /// start from one without itself.
+    package internal(set) var isJoining: Bool
+    /// At a leader: what waits until that is in force.
+    var behindChange: [Proposal] = []
     /// Whether a single voter may stand alone, which an ensemble must not shrink to.
     let standaloneEnabled: Bool
     let listedRole: EnsembleMember.Role
@@ -140,7 +146,7 @@ package struct ReplicaMachine: Sendable {
     /// Takes over what recovery has found.
     ///
     /// - Parameters:
-    ///   - hasDatabase: whether there is a tree, if only an empty one. A server without one has no say before a leader has sent it.
+    ///   - hasDatabase: whether there is a tree, if only an empty one. See also ``assess(_:)``.
     ///   - replayed: how many transactions recovery has replayed.
     ///   - history: the newest transactions of the log, as far as they are known.
     package init(
@@ -157,6 +163,7 @@ package struct ReplicaMachine: Sendable {
         // It may have given one just before it was started again.
         boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
         pendingConfiguration = pending
+        isJoining = configuration.version == 0
         self.standaloneEnabled = standaloneEnabled
         self.options = options
         self.configuration = configuration
@@ -226,6 +233,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func turn() {
         while step() {}
         if isPurgeDue { purge() }
+        searchEntries()
         weighDisk()
     }
 
@@ -255,11 +263,12 @@ package struct ReplicaMachine: Sendable {
         if let deadline = relay?.nextDeadline, now >= deadline { relay?.tick(now: now) }
         if let readOnlyAt, now >= readOnlyAt { serveReadOnly() }
         judgeDisk()
+        tickHealing()
         notePurge()
     }
 
     package var nextDeadline: Instant {
-        var deadline = min(server.nextDeadline, elector.nextDeadline, diskDeadline, snapshotDeadline)
+        var deadline = min(server.nextDeadline, elector.nextDeadline, diskDeadline, snapshotDeadline, healingDeadline)
         if let leader { deadline = min(deadline, leader.nextDeadline) }
         if let learner { deadline = min(deadline, learner.nextDeadline) }
         if let relay { deadline = min(deadline, relay.nextDeadline) }
@@ -333,6 +342,7 @@ package struct ReplicaMachine: Sendable {
         for link in learnerLinks { close(link, "the role has ended") }
         learnerLinks = []
         historyQuestions = []
+        behindChange = []
         sessionAnswers = RingBuffer()
         if designated != options.myID { closeEarlyLinks() }
         learnerLink = nil
@@ -357,7 +367,7 @@ package struct ReplicaMachine: Sendable {
             mustReload = false
             return storage.add(.reload(cuttingTo: nil))
         }
-        guard let next = designated else { return beginLooking() }
+        guard let next = designated, !isHealing else { return beginLooking() }
         designated = nil
         phase = .looking
         elector.designate(leader: next, zxid: lastLogged, peerEpoch: currentEpoch, now: now)

@@ -35,13 +35,20 @@ package struct StorageError: Error, Equatable, Sendable {
     package let file: String?
     /// Where in the file, in bytes.
     package let offset: Int64?
-    package let message: String
+    /// What was expected and what was found.
+    package let finding: String
+    /// The way out for a server that no others can heal.
+    private let advice: String?
 
-    package init(_ code: Code, file: String? = nil, offset: Int64? = nil, _ message: String) {
+    package var message: String { finding + (advice.map { ". " + $0 } ?? "") }
+    package var withoutAdvice: StorageError { StorageError(code, file: file, offset: offset, finding) }
+
+    package init(_ code: Code, file: String? = nil, offset: Int64? = nil, _ finding: String, advice: String? = nil) {
         self.code = code
         self.file = file
         self.offset = offset
-        self.message = message
+        self.finding = finding
+        self.advice = advice
     }
 
     init(_ error: DiskError) {

@@ -21,35 +21,49 @@ extension Store {
     /// - Throws: `.epochs` if they contradict the history or each other.
     package mutating func loadEpochs() throws(StorageError) -> StoredEpochs {
         try begin(in: .open)
-        do throws(StorageError) {
-            let logged = Int64(max(lastZxid, .zero).epoch)
-            let current = try currentEpoch(logged)
-            var accepted = logged
-            if let stored = try readEpoch(FileName.acceptedEpoch) {
-                accepted = stored
-            } else {
-                accepted = max(logged, current)
-                try writeEpoch(accepted, FileName.acceptedEpoch)
-            }
-            guard accepted >= current else {
-                throw StorageError(
-                    .epochs, file: directory.snapshotPath(FileName.acceptedEpoch),
-                    "the accepted epoch, \(accepted), is below the current one, \(current)")
-            }
-            return StoredEpochs(accepted: accepted, current: current)
-        } catch { throw fail(error) }
+        do throws(StorageError) { return try readEpochs() } catch { throw fail(error) }
+    }
+
+    mutating func readEpochs() throws(StorageError) -> StoredEpochs {
+        let logged = Int64(max(lastZxid, .zero).epoch)
+        let current = try currentEpoch(logged)
+        var accepted = logged
+        if let stored = try readEpoch(FileName.acceptedEpoch) {
+            accepted = stored
+        } else {
+            accepted = max(logged, current)
+            try writeEpoch(accepted, FileName.acceptedEpoch)
+        }
+        guard accepted >= current else {
+            throw StorageError(
+                .epochs, file: directory.snapshotPath(FileName.acceptedEpoch),
+                "the accepted epoch, \(accepted), is below the current one, \(current)")
+        }
+        return StoredEpochs(accepted: accepted, current: current)
     }
 
     /// Promises to follow no leader of an earlier epoch. Certain to survive when this returns.
     package mutating func setAcceptedEpoch(_ epoch: Int64) throws(StorageError) {
         try begin(in: .open)
-        do throws(StorageError) { try writeEpoch(epoch, FileName.acceptedEpoch) } catch { throw fail(error) }
+        do throws(StorageError) {
+            try writeEpoch(epoch, FileName.acceptedEpoch)
+            try record(syncs: false) { $0.accepted = epoch }
+        } catch { throw fail(error) }
     }
 
     /// Adopts the history of an epoch, all of which must have been synced before. Certain to survive when this returns.
     package mutating func setCurrentEpoch(_ epoch: Int64) throws(StorageError) {
         try begin(in: .open)
-        do throws(StorageError) { try writeEpoch(epoch, FileName.currentEpoch) } catch { throw fail(error) }
+        do throws(StorageError) {
+            try record(syncs: true) {
+                $0.current = min($0.current.lowerBound, epoch)...max($0.current.upperBound, epoch)
+            }
+            try writeEpoch(epoch, FileName.currentEpoch)
+            try record(syncs: false) { $0.current = epoch...epoch }
+            guard isHealing else { return }
+            try forgetConsent()
+            try endHealing()
+        } catch { throw fail(error) }
     }
 
     /// The number of this server in its ensemble; `nil` if there is no such file.
@@ -95,7 +109,7 @@ extension Store {
         try readNumber(directory.snapshotPath(name), .epochs)
     }
 
-    private mutating func writeEpoch(_ epoch: Int64, _ name: String) throws(StorageError) {
+    mutating func writeEpoch(_ epoch: Int64, _ name: String) throws(StorageError) {
         try volume.publish(Array(String(epoch).utf8), as: name, in: directory.snapshots)
     }
 

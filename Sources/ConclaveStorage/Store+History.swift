@@ -79,6 +79,8 @@ extension Store {
         do throws(StorageError) {
             let files = try directory.logFiles(&volume)
             guard let first = files.lastIndex(where: { $0 <= after }) else { return nil }
+            // A companion's copy is as old as the start.
+            member = try MemberRecord.read(in: directory.snapshots, &volume) ?? member
             var found: [Proposal] = []
             var bytes = 0
             for file in files[first...] where file <= through && bytes < limitBytes {
@@ -114,6 +116,7 @@ extension Store {
                 let proposal = Proposal(transaction)
                 guard proposal.zxid <= through else { return true }
                 guard found.last?.zxid.isFollowed(by: proposal.zxid) ?? true else { return false }
+                if let last = found.last?.zxid, joints.separates(last, from: proposal.zxid) { return false }
                 found.append(proposal)
                 bytes += proposal.body.count
                 guard bytes >= limitBytes else { continue }

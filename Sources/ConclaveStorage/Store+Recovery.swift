@@ -24,7 +24,7 @@ extension Store {
         do throws(StorageError) { return try load(into: &target) } catch { throw fail(error) }
     }
 
-    private mutating func load(into target: inout some RecoveryTarget) throws(StorageError) -> Recovered {
+    mutating func load(into target: inout some RecoveryTarget) throws(StorageError) -> Recovered {
         var recovered = Recovered()
         try directory.prepare(&volume)
         let confirmed = try readMark(&recovered)
@@ -46,9 +46,11 @@ extension Store {
         try directory.removeTemporaries(&volume)
 
         let base = try loadSnapshot(candidates, into: &target, &recovered)
+        newestSnapshot = base.zxid
         recovered.snapshot = base.name
         recovered.snapshotZxid = base.zxid
         var replay = LogReplay<D>(directory, files: files, base: base.zxid, limit: options.maximumEntryBytes)
+        replay.joints = joints
         // Snapshots that could not be used. A received one stands for transactions that no log here has.
         var skipped = candidates.prefix { $0.zxid != base.zxid }.map(\.zxid)
         try replay.run(confirmed: confirmed, &volume) { run in
@@ -76,12 +78,11 @@ extension Store {
             throw StorageError(
                 .missing, file: directory.snapshotPath(FileName.snapshot(lost)),
                 "this snapshot cannot be used, and the logs behind \(base.name) do not hold its last transaction, \(lost): what "
-                    + "led there may be missing. Restore it from a copy")
+                    + "led there may be missing", advice: "Restore it from a copy")
         }
         try TornTailRepair.clean(replay.torn, end: replay.end, in: directory, &volume)
         recovered.torn = replay.torn
         try makeDurable(base, replay)
-        newestSnapshot = base.zxid
         verified.insert(base.name)
         try establish(&recovered, confirmed)
         return recovered
@@ -104,19 +105,21 @@ extension Store {
         if hasLogs {
             throw StorageError(
                 .noSnapshot, file: directory.logs,
-                "there are logs but no snapshot in \(directory.snapshots) to replay them on. Restore the snapshots; for "
+                "there are logs but no snapshot in \(directory.snapshots) to replay them on",
+                advice: "Restore the snapshots; for "
                     + "logs that reach back to the first transaction, set snapshot.trust.empty=true once")
         }
         if let confirmed, confirmed > .zero {
             throw StorageError(
                 .missing, file: directory.snapshots,
-                "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath)). "
-                    + "Restore the folder; or, to begin empty, remove that file too")
+                "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
+                advice: "Restore the folder; or, to begin empty, remove that file too")
         }
         if !options.trustEmptySnapshot, let epoch = try readEpoch(FileName.currentEpoch), epoch > 0 {
             throw StorageError(
                 .missing, file: directory.snapshots,
-                "no snapshot is here, but this server has taken part in epoch \(epoch). Restore the folder; or, to "
+                "no snapshot is here, but this server has taken part in epoch \(epoch)",
+                advice: "Restore the folder; or, to "
                     + "begin empty, remove \(FileName.currentEpoch) and \(FileName.acceptedEpoch)")
         }
         if options.autoCreate { return true }
@@ -143,7 +146,7 @@ extension Store {
         }
     }
 
-    private mutating func publishEmptySnapshot() throws(StorageError) {
+    mutating func publishEmptySnapshot() throws(StorageError) {
         var writer = try SnapshotWriter(.zero, in: directory, &volume)
         let body = EmptySnapshot.body
         try writer.write(body.span, &volume)
@@ -163,7 +166,7 @@ extension Store {
     /// The reference's limit on how many snapshots are tried.
     private static var candidateLimit: Int { 100 }
 
-    private mutating func loadSnapshot(
+    mutating func loadSnapshot(
         _ candidates: [SnapshotName], into target: inout some RecoveryTarget, _ recovered: inout Recovered
     ) throws(StorageError) -> SnapshotName {
         var first: StorageError?
@@ -174,13 +177,14 @@ extension Store {
                 return name
             } catch {
                 first = first ?? error
+                if !error.isDamage { unreadable = error }
                 recovered.warnings.append("\(error); an older snapshot is tried")
             }
         }
         let newest = first ?? StorageError(.missing, file: directory.snapshots, "there is no snapshot")
         throw StorageError(
             newest.code, file: newest.file, offset: newest.offset,
-            "\(newest.message). None of the \(candidates.count) snapshots is whole; restore one from a copy")
+            "\(newest.message). None of the \(candidates.count) snapshots is whole", advice: "Restore one from a copy")
     }
 
     private func checkEnd(
@@ -190,13 +194,14 @@ extension Store {
             throw StorageError(
                 .missing, file: directory.snapshotPath(newest.name),
                 "this snapshot is damaged, and the logs behind \(used.name) reach only \(end): transactions through "
-                    + "\(newest.zxid) are missing. Restore it or the logs from a copy")
+                    + "\(newest.zxid) are missing", advice: "Restore it or the logs from a copy")
         }
         if let confirmed, end < confirmed {
             throw StorageError(
                 .missing, file: directory.logs,
                 "transactions through \(confirmed) were confirmed (\(directory.confirmedPath)), but the history ends with "
-                    + "\(end). Restore the newest logs; if they were cut on purpose, by another server, remove that file"
+                    + "\(end)",
+                advice: "Restore the newest logs; if they were cut on purpose, by another server, remove that file"
             )
         }
     }

@@ -26,9 +26,17 @@ package struct Store<D: Disk> {
     var schedule: SnapshotSchedule
     /// Where the parts of histories end that were read last.
     var bookmarks: [Bookmark] = []
+    /// Of a member of an ensemble.
+    var member: MemberRecord?
+    var isHealing = false
+    /// Why a snapshot was passed over that may be whole.
+    var unreadable: StorageError?
     private var failure: StorageError?
 
-    enum State: Equatable { case closed, open, truncated }
+    enum State: Equatable {
+        case closed, open, truncated
+        case damaged(server: Int64)
+    }
 
     /// - Parameters:
     ///   - dataDirectory: where `myid` and the folder of snapshots lie ("dataDir").
@@ -47,6 +55,7 @@ package struct Store<D: Disk> {
         var other = self
         other.volume = Volume(disk: disk)
         (other.log, other.mark) = (LogWriter(directory, options), nil)
+        other.state = .open
         return other
     }
 
@@ -70,6 +79,7 @@ package struct Store<D: Disk> {
         do throws(StorageError) {
             try check(batch)
             if !batch.isEmpty {
+                if batch.firstZxid.counter == 1 || !batch.joints.isEmpty { try recordJoints(of: batch) }
                 try log.append(batch, &volume)
                 lastZxid = batch.lastZxid
                 if options.forceSync { try mark?.confirm(lastZxid, &volume) }
@@ -77,6 +87,12 @@ package struct Store<D: Disk> {
             }
             return DurableReceipt(syncedThrough: lastZxid)
         } catch { throw fail(error) }
+    }
+
+    private mutating func recordJoints(of batch: borrowing LogBatch) throws(StorageError) {
+        let first = EpochJoints.Joint(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
+        let joints = (batch.firstZxid.counter == 1 ? [first] : []) + batch.joints
+        try record(syncs: options.forceSync) { for joint in joints { $0.joints.add(joint) } }
     }
 
     private func check(_ batch: borrowing LogBatch) throws(StorageError) {
@@ -96,6 +112,7 @@ package struct Store<D: Disk> {
 
     /// Ends the log file, so that the next start has nothing to judge. The store can be recovered again.
     package mutating func close() throws(StorageError) {
+        if case .damaged = state { return letGo() }
         try begin(in: .open)
         do throws(StorageError) {
             try log.roll(&volume)

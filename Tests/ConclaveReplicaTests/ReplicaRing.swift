@@ -20,6 +20,8 @@ struct ReplicaRing {
     private(set) var now = Instant(milliseconds: 1_000_000)
     /// Which roles each server has had, in order.
     private(set) var roles: [[ServingRole]]
+    /// What each server has told its operator.
+    private(set) var notes: [ServerID: [String]] = [:]
     private(set) var closed: [ConnectionID: DropReason] = [:]
     private var links: [LinkID: Link] = [:]
     private var serial: UInt64 = 0
@@ -85,16 +87,19 @@ struct ReplicaRing {
         _ serverOptions: ServerOptions, _ configuration: EnsembleConfiguration, _ role: EnsembleMember.Role,
         _ moment: Moment, _ rules: StorageRules
     ) throws -> (ReplicaMachine, StoragePerformer<SimulatedDisk>) {
+        var storage = storage
+        storage.preallocateBytes = 4_096
         var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var loader = TreeLoader(options: TreeOptions(), keepingRecent: 100)
-        let recovered = try store.recover(into: &loader)
-        let epochs = try store.loadEpochs()
+        let found = try store.recover(member: options.myID.rawValue, into: &loader)
+        let (recovered, epochs) = (found.recovered, found.epochs)
         let server = ServerMachine(options: serverOptions, tree: loader.tree, commandWords: [], at: moment)
-        let node = ReplicaMachine(
+        var node = ReplicaMachine(
             options: options, configuration: configuration, role: role, server: server, rules: rules,
             acceptedEpoch: epochs.accepted,
             currentEpoch: epochs.current, hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) },
             now: moment.now)
+        node.assess(found)
         return (node, StoragePerformer(store, for: node))
     }
 
@@ -111,6 +116,9 @@ struct ReplicaRing {
     }
 
     mutating func heal() { cut = [] }
+    mutating func heal(_ id: ServerID) { cut.remove(id) }
+
+    func disk(_ id: ServerID) -> SimulatedDisk { disks[Self.index(id)].store.disk }
 
     /// A server hears nothing, or is not heard, or both: then it hangs, as far as the others can tell.
     mutating func silence(_ id: ServerID, hears: Bool = false, isHeard: Bool = false) {
@@ -157,13 +165,15 @@ struct ReplicaRing {
     }
 
     /// The server dies with what its disk has not done, and starts again.
-    mutating func crash(_ id: ServerID) throws {
+    /// - Parameter change: what happens to its disk in between.
+    mutating func crash(_ id: ServerID, _ change: (inout SimulatedDisk) throws -> Void = { _ in }) throws {
         let (index, wasCut) = (Self.index(id), cut.contains(id))
         cut(id)
         if !wasCut { cut.remove(id) }
         waitingOrders[id] = nil
         let old = nodes[index]
         disks[index].store.letGo()
+        try change(&disks[index].store.disk)
         (nodes[index], disks[index]) = try Self.start(
             on: disks[index].store.disk, StorageOptions(), old.options, old.server.options, old.configuration,
             .participant, moment, old.rules)
@@ -230,7 +240,8 @@ struct ReplicaRing {
         switch action {
         case .link(let action): perform(action, of: id)
         case .roleChanged(let role): if roles[Self.index(id)].last != role { roles[Self.index(id)].append(role) }
-        case .adopt, .announced, .note: break
+        case .note(let event): notes[id, default: []].append(event.message)
+        case .adopt, .announced: break
         }
     }
 

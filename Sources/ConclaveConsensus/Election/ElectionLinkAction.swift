@@ -11,6 +11,7 @@ package enum ElectionLinkAction: Equatable, Sendable {
     /// Close a connection once what was sent before is out; nothing more is heard of it.
     case close(LinkID)
     case message(ElectionNotification, from: ServerID)
+    case repair(RepairMessage, from: ServerID)
     /// Whether a server can be talked to; told when it changes, and when a first try failed.
     case reachable(ServerID, Bool)
     case note(ServerEvent)

@@ -74,6 +74,8 @@ extension ElectionLinks {
                 // What cannot be read counts for nothing; the messages behind it may be good.
                 if let notification = try? ElectionNotification(from: &reader) {
                     actions.append(.message(notification, from: server))
+                } else if isDialled(server), let message = try? RepairMessage(open[place].decoder.buffer, in: range) {
+                    actions.append(.repair(message, from: server))
                 }
             }
         } catch {

@@ -182,6 +182,9 @@ package struct ElectionLinks: Sendable {
         }
     }
 
+    /// The connection to a server, if there is one.
+    package func link(to server: ServerID) -> LinkID? { index(of: server).flatMap { peers[$0].link } }
+
     /// Forgets messages: the election they belong to is over, and those that ask will be answered anew.
     package mutating func forgetMessages() {
         for index in peers.indices { (peers[index].waiting, peers[index].last) = (nil, nil) }

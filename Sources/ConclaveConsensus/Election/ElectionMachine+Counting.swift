@@ -59,11 +59,13 @@ extension ElectionMachine {
         let ballots = looking.ballots
         let settled = looking.settled
         if ballot.round == round, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),
-            leads(ballot, in: ballots)
+            leads(ballot, in: ballots), !hasForgotten
         {
             return decide(ballot.vote, round: round, now: now)
         }
-        if isQuorum({ settled[$0]?.agreesSettled(with: ballot) == true }), leads(ballot, in: settled) {
+        if isQuorum({ settled[$0]?.agreesSettled(with: ballot) == true }), leads(ballot, in: settled),
+            mayFollow(ballot.vote.leader, now: now)
+        {
             decide(ballot.vote, round: ballot.round, now: now)
         }
     }
@@ -74,7 +76,7 @@ extension ElectionMachine {
     /// this server for others, until `initLimit` has passed. Not for one that this server is ahead of: it would be sent
     /// away.
     func leaderInNeed(_ looking: Looking) -> Ballot? {
-        guard configuration.isVoter(options.myID), looking.finalAt == nil else { return nil }
+        guard configuration.isVoter(options.myID), looking.finalAt == nil, !hasForgotten else { return nil }
         let settled = looking.settled
         var best: Ballot?
         for server in voters {
@@ -97,7 +99,9 @@ extension ElectionMachine {
     /// Ends the election when a quorum supports the proposal: at once if no better vote can come, else after a while.
     mutating func considerEnd(now: Instant) {
         // Whoever stands aside proposes nobody at first.
-        guard case .looking(var looking) = phase, configuration.isVoter(options.myID), looking.proposal != .none else {
+        guard case .looking(var looking) = phase, configuration.isVoter(options.myID), looking.proposal != .none,
+            !hasForgotten
+        else {
             return
         }
         let mine = Ballot(
@@ -129,6 +133,7 @@ extension ElectionMachine {
         let most = options.finalizeWaitMilliseconds
         let least = min(Self.leastFinalWaitMilliseconds, most)
         let elapsed = max(0, now.milliseconds(since: start))
-        return elapsed > most / 3 ? most : max(least, elapsed * 3)
+        // The voter that is missing may be the only one that knows of a history, or that a change is in force.
+        return elapsed > most / 3 || memory == .empty || voters != configuration.voters ? most : max(least, elapsed * 3)
     }
 }

@@ -56,7 +56,7 @@ package struct ElectionMachine: Sendable {
     let options: EnsembleOptions
     private(set) var role: EnsembleMember.Role
     package private(set) var configuration: EnsembleConfiguration
-    /// A configuration that was proposed and not yet committed: decisions need its quorum, too.
+    /// A configuration that was proposed and not yet committed: its voters are asked, because they may know that it is in force.
     package private(set) var pending: EnsembleConfiguration?
     /// What messages carry.
     var configurationText: [UInt8]
@@ -75,6 +75,12 @@ package struct ElectionMachine: Sendable {
     /// who was answered before the new leader's epoch was known. Sorted, with the time of the last answer.
     var askers: [(server: ServerID, answeredAt: Instant)] = []
     var actions: [ElectionAction] = []
+    /// Counts from the next start of an election.
+    package var memory = Memory.whole
+    /// Voters that were heard not to lead, while this server was not whole.
+    var modest: [ServerID] = []
+    private(set) var firstStart: Instant?
+    var hasToldOfWaiting = false
 
     /// - Parameter role: what this server is where the configuration does not list it.
     package init(
@@ -131,6 +137,7 @@ package struct ElectionMachine: Sendable {
         zxid: Zxid, currentEpoch: Int64, lostLeader: ServerID? = nil, standsAside: Bool = false, now: Instant
     ) {
         silent = lostLeader
+        firstStart = firstStart ?? now
         let own = Vote(leader: options.myID, zxid: zxid, peerEpoch: currentEpoch)
         begin(standsAside ? .none : own, now: now)
     }
@@ -139,8 +146,10 @@ package struct ElectionMachine: Sendable {
     package mutating func received(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         guard phase != .idle, server != options.myID else { return }
         if server == silent { silent = nil }
-        if learnsConfiguration(from: notification, sentBy: server, now: now) { return }
-        guard isVoter(server) else { return receivedFromNonVoter(notification, server, now: now) }
+        let isOutdated = learnsConfiguration(from: notification, sentBy: server, now: now)
+        weigh(notification, from: server, now: now)
+        if isOutdated { return }
+        guard configuration.isVoter(server) else { return receivedFromNonVoter(notification, server, now: now) }
         switch phase {
         case .idle: break
         case .looking: count(notification, from: server, now: now)
@@ -187,7 +196,7 @@ package struct ElectionMachine: Sendable {
         }
         guard looking.resendAt <= now else { return }
         if let ballot = leaderInNeed(looking) { return decide(ballot.vote, round: ballot.round, now: now) }
-        let limit = options.electionMaximumMilliseconds
+        let limit = hasForgotten ? Self.forgetfulResendMilliseconds : options.electionMaximumMilliseconds
         let wait = looking.resendMilliseconds
         looking.resendMilliseconds = wait > limit / 2 ? limit : wait * 2
         looking.resendAt = now.advanced(byMilliseconds: looking.resendMilliseconds)
@@ -229,7 +238,8 @@ package struct ElectionMachine: Sendable {
     // MARK: Parts of several events
 
     /// Begins a new round with this server as its own candidate.
-    private mutating func begin(_ own: Vote, now: Instant) {
+    mutating func begin(_ own: Vote, now: Instant) {
+        let own = credited(own)
         // Stops at the end instead of trapping: a round may come from another server.
         round = round == .max ? .max : round + 1
         let looking = Looking(
@@ -291,12 +301,9 @@ package struct ElectionMachine: Sendable {
 
     func isVoter(_ server: ServerID) -> Bool { configuration.isVoter(server) || pending?.isVoter(server) == true }
 
-    /// Whether the servers are a quorum of the configuration in use and of the one to come.
-    func isQuorum(_ has: (ServerID) -> Bool) -> Bool {
-        guard configuration.isQuorum(has) else { return false }
-        guard let pending, pending.version > configuration.version else { return true }
-        return pending.isQuorum(has)
-    }
+    /// Only the configuration in force elects. Servers that are about to join may not know that they have a vote. They follow
+    /// whom the others have found, and that leader needs both quorums before it serves.
+    func isQuorum(_ has: (ServerID) -> Bool) -> Bool { configuration.isQuorum(has) }
 
     /// Whether a voter is known not to be connected, or not to say anything.
     func isKnownUnreachable(_ server: ServerID) -> Bool {

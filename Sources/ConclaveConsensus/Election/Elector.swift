@@ -16,6 +16,9 @@ package struct Elector: Sendable {
         case lookingSeen(ServerID)
         /// See ``ElectionAction/leaderLooking(isLate:)``.
         case leaderLooking(isLate: Bool)
+        /// See ``ElectionAction/foundHistory``.
+        case foundHistory
+        case repair(RepairMessage, from: ServerID)
         case note(ServerEvent)
     }
 
@@ -43,6 +46,12 @@ package struct Elector: Sendable {
 
     /// When ``tick(now:)`` is wanted.
     package var nextDeadline: Instant { min(machine.nextDeadline, links.nextDeadline) }
+
+    /// See ``ElectionMachine/Memory``.
+    package var memory: ElectionMachine.Memory {
+        get { machine.memory }
+        set { machine.memory = newValue }
+    }
 
     // MARK: Events of the election
 
@@ -126,6 +135,7 @@ package struct Elector: Sendable {
         case .send(let link, let bytes): actions.append(.link(.send(link, bytes)))
         case .close(let link): actions.append(.link(.close(link, "no votes go there any more")))
         case .message(let notification, let server): machine.received(notification, from: server, now: now)
+        case .repair(let message, let server): actions.append(.repair(message, from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)
         case .note(let event): actions.append(.note(event))
         }
@@ -141,6 +151,7 @@ package struct Elector: Sendable {
         case .adopt(let configuration):
             links.reconfigured(configuration, pending: machine.pending, now: now)
             actions.append(.adopt(configuration))
+        case .foundHistory: actions.append(.foundHistory)
         case .lookingSeen(let server): actions.append(.lookingSeen(server))
         case .leaderLooking(let isLate): actions.append(.leaderLooking(isLate: isLate))
         case .note(let event): actions.append(.note(event))

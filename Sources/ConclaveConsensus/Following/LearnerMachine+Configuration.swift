@@ -20,7 +20,9 @@ extension LearnerMachine {
             let announced = try EnsembleConfiguration(text: String(decoding: data, as: UTF8.self))
             guard announced.version > configuration.version else { return }
             self.announced = announced
-            actions.append(.announced(announced))
+            // If a later change is under way this one is in force, and must not take that one's place.
+            let isInForce = proposed.contains { $0.configuration.version > announced.version }
+            actions.append(isInForce ? .adopt(announced) : .announced(announced))
         } catch {
             end("server \(leader) has a configuration that cannot be read: \(error)")
         }

@@ -17,6 +17,7 @@ extension LearnerMachine {
         if options.leaseMilliseconds > 0 || options.leaderTimeoutMilliseconds > 0 {
             info.leaseMilliseconds = Int32(clamping: options.leaseMilliseconds)
         }
+        info.hasForgotten = hasForgotten
         // Wraps for no epoch that a zxid can hold.
         let zxid = Zxid(rawValue: acceptedEpoch << 32)
         send(role == .observer ? .observerInfo : .followerInfo, zxid: zxid, data: info.data)
@@ -129,7 +130,7 @@ extension LearnerMachine {
     /// The promise is on disk.
     package mutating func savedAcceptedEpoch(now: Instant) {
         guard phase == .promising else { return }
-        acknowledgeEpoch(currentEpoch, now: now)
+        acknowledgeEpoch(hasForgotten ? nil : currentEpoch, now: now)
         process(now: now)
     }
 

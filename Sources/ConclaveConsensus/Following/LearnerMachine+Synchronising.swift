@@ -120,7 +120,7 @@ extension LearnerMachine {
     private mutating func saveEpochIfSecured() {
         guard case .securing(let zxid) = phase else { return }
         if let first = backlog.unsynced.first, first.zxid <= zxid { return }
-        if epoch == currentEpoch {
+        if epoch == currentEpoch, !hasForgotten {
             acknowledge()
         } else {
             phase = .savingEpoch

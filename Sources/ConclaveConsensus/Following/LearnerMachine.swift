@@ -53,6 +53,8 @@ package struct LearnerMachine: Sendable {
     let lastZxid: Zxid
     /// In this epoch the leader has told this server to cut its history where it cannot be cut.
     let wantsSnapshotIn: Int64?
+    /// This server has lost data: it supports nobody's history before it has the leader's. To be set before it connects.
+    package var hasForgotten = false
     /// The leader's epoch; 0 before it is known.
     package internal(set) var epoch: Int64 = 0
     /// What the leader says of itself, see ``LeaderInfo``.
@@ -91,7 +93,7 @@ package struct LearnerMachine: Sendable {
     /// The configuration that holds.
     package internal(set) var configuration: EnsembleConfiguration
     /// What NEWLEADER brought; adopted with UPTODATE.
-    var announced: EnsembleConfiguration?
+    package internal(set) var announced: EnsembleConfiguration?
     /// Configurations among the uncommitted proposals.
     var proposed: [ProposedConfiguration] = []
 

@@ -86,6 +86,9 @@ struct ConnectedLearner: Sendable {
     /// When it counts as dead unless something is heard of it.
     var deadline: Instant
 
+    /// The first packet of a server that has lost data, until this leader is known to have led when it came.
+    var held: (packet: QuorumPacket, since: Instant)?
+
     var gate = Gate.open
     var isTakingSnapshot = false
     var queue = RingBuffer<Item>()
@@ -100,6 +103,7 @@ struct ConnectedLearner: Sendable {
 
     /// Everything up to here is durable at the learner, by its own word; counted once it has acknowledged NEWLEADER.
     var acknowledgedThrough = Zxid.zero
+    var hasUncounted = false
     /// What it acknowledges up to here does not count: it may have been said before the server came back over another
     /// connection, where it may be told to cut it off. Whoever acknowledges more is still there, and has all of it; so is
     /// whoever answers a ping that was sent later.

@@ -64,9 +64,15 @@ extension LeaderMachine {
         // Nobody can have logged what was not proposed.
         guard zxid <= lastProposed else { return }
         learners[slot].acknowledged(zxid)
+        learners[slot].hasUncounted = true
+    }
+
+    /// Counts a row of acknowledgements at once: the proposals of a batch are committed, told and applied together.
+    mutating func countAcknowledgements(of slot: Int, now: Instant) {
+        guard exchange(&learners[slot].hasUncounted, with: false) else { return }
         // What was logged before the new epoch was adopted does not count yet: after a crash the learner would stand for its
         // old epoch, and lose against servers that never saw the proposal.
-        guard learners[slot].stage >= .acknowledged else { return }
+        guard learners[slot].stage == .acknowledged || learners[slot].stage == .serving else { return }
         countAcknowledgement(slot)
         // Every follower acknowledges; for most of them the quorum was there before.
         if learners[slot].acknowledgedThrough > lastCommitted { commitAcknowledged(now: now) }
@@ -135,6 +141,7 @@ extension LeaderMachine {
         if voter(slot) != nil {
             reckonTenure()
             answerSyncs()
+            admitHeld(now: now)
         }
         guard wasDoubted, learners[slot].pingsBeforeDoubt == nil else { return }
         countAcknowledgement(slot)
@@ -157,7 +164,10 @@ extension LeaderMachine {
             actions.append(.activate(epoch: epoch))
         }
         for slot in learners.indices where learners[slot].stage == .acknowledged { welcome(slot, now: now) }
-        guard leader != options.myID else { return }
+        guard leader != options.myID else {
+            if learners.contains(where: { $0.held != nil }) { confirm(now: now) }
+            return admitHeld(now: now)
+        }
         // The learners bring the change into force too, and must hear of that before this server leaves its role.
         adoptPending(leader: leader)
         retire(now: now)

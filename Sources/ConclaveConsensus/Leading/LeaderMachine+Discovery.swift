@@ -7,6 +7,11 @@ extension LeaderMachine {
     mutating func introduce(_ info: LearnerInfo, _ packet: QuorumPacket, slot: Int, now: Instant) {
         let isObserver = packet.kind == .observerInfo
         guard isObserver || !isRelay else { return drop(slot, .onlyObservers) }
+        if info.hasForgotten, !isRelay {
+            learners[slot].held = (packet, now)
+            confirm(now: now)
+            return admitHeld(now: now)
+        }
         var server = info.serverID ?? ServerID(rawValue: -1)
         if info.serverID == nil {
             anonymousSerial -= 1
@@ -43,6 +48,18 @@ extension LeaderMachine {
         }
         if let voter = voter(slot), !reported.contains(voter) { reported.append(voter) }
         chooseEpoch(now: now)
+    }
+
+    /// Lets servers in that have lost data, once a quorum of the others has followed since they came. Otherwise a leader that
+    /// has been replaced could go on with the help of one that has forgotten so.
+    mutating func admitHeld(now: Instant) {
+        for slot in learners.indices where learners[slot].stage == .connected {
+            guard let (packet, since) = learners[slot].held, let followedAt, since <= followedAt else { continue }
+            learners[slot].held = nil
+            var info = LearnerInfo(packet.data)
+            info.hasForgotten = false
+            introduce(info, packet, slot: slot, now: now)
+        }
     }
 
     private func isConnectedWithEpochs(_ server: ServerID) -> Bool {
@@ -105,7 +122,10 @@ extension LeaderMachine {
     mutating func acknowledgeEpoch(_ ack: AckEpoch, lastZxid: Zxid, slot: Int, now: Instant) {
         let isOpen = phase == .awaitingEpochAcks
         if isOpen, let current = ack.currentEpoch {
-            guard (current, lastZxid) <= (ownCurrentEpoch, ownLastZxid) else {
+            // A server that is about to join cannot be elected, and need not be: it does not know the change to be in force,
+            // so whatever it has of this epoch was committed by the old voters, or not at all.
+            let isJoining = voter(slot).map { !configuration.isVoter($0) } ?? false
+            guard (current, isJoining ? .zero : lastZxid) <= (ownCurrentEpoch, ownLastZxid) else {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
             // A learner that has nothing to show does not support anybody's history.
@@ -123,6 +143,8 @@ extension LeaderMachine {
 
     private mutating func considerEpochAcks(now: Instant) {
         guard phase == .awaitingEpochAcks, decides({ epochAcks.contains($0) }) else { return }
+        // Servers that have lost their disks rely on it, and a leader that stood still has had no tick yet.
+        guard now < phaseDeadline else { return stepDown(tooLate) }
         phase = .savingCurrentEpoch
         actions.append(.saveCurrentEpoch(epoch))
     }

@@ -34,7 +34,7 @@ extension LeaderMachine {
         stepDown("server \(server) looks for a leader again")
     }
 
-    private var tooLate: String {
+    var tooLate: String {
         let missing =
             switch phase {
             case .gatheringEpochs: "no quorum has come"

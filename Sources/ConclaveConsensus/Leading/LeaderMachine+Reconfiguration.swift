@@ -14,6 +14,9 @@ extension LeaderMachine {
         reckonTenure()
     }
 
+    /// Nothing is proposed behind a change before that is in force: whoever has a later transaction knows that it is.
+    package var takesProposals: Bool { phase == .leading && pending == nil }
+
     /// Whether followers that have caught up, and this server, are a quorum of a configuration.
     package func hasQuorum(of configuration: EnsembleConfiguration) -> Bool {
         configuration.isQuorum { server in

@@ -202,6 +202,8 @@ extension LeaderMachine {
     package mutating func snapshotReady(_ link: LinkID, zxid: Zxid, now: Instant) {
         guard phase != .steppedDown, let slot = slots[link] else { return }
         guard case .awaitingSnapshot = learners[slot].gate, learners[slot].stage != .closed else { return }
+        // The tree of a new leader may stand at the begin of an earlier epoch in which nothing was written.
+        let zxid = zxid.counter == 0 ? min(zxid, lastCommitted) : zxid
         let isCovered = zxid == lastCommitted || (zxid >= history.floor && zxid <= history.last)
         if isCovered {
             learners[slot].deadline = now.advanced(byMilliseconds: options.initMilliseconds)

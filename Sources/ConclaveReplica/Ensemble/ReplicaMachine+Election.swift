@@ -9,6 +9,8 @@ extension ReplicaMachine {
         case .link(let action): actions.append(.link(action))
         case .decided(let leaderID, let state): decision = (leaderID, state)
         case .adopt(let configuration): adopt(configuration)
+        case .foundHistory: foundHistory()
+        case .repair(let message, let server): received(message, from: server)
         case .lookingSeen(let server): leader?.voterIsLooking(server, now: now)
         case .leaderLooking(let isLate): learner?.leaderIsLooking(isLate: isLate)
         case .note(let event): actions.append(.note(event))
@@ -17,10 +19,26 @@ extension ReplicaMachine {
 
     mutating func adopt(_ next: EnsembleConfiguration) {
         configuration = next
+        if next.member(options.myID) != nil { isJoining = false }
         if let pending = pendingConfiguration, pending.version <= next.version { pendingConfiguration = nil }
         actions.append(.adopt(next))
         relay?.adopted(next)
         elector.reconfigured(next, pending: pendingConfiguration, now: now)
+    }
+
+    /// Notes the change that is under way; there is none if it is the configuration in force.
+    mutating func expect(_ next: EnsembleConfiguration) {
+        pendingConfiguration = next.version > configuration.version ? next : nil
+        elector.reconfigured(configuration, pending: pendingConfiguration, now: now)
+        actions.append(.announced(next))
+    }
+
+    /// A leader's history is on the disk. An older change of which that leader knows nothing will never be committed.
+    mutating func dropLostChange() {
+        guard let version = pendingConfiguration?.version, version >> 32 < currentEpoch, let learner,
+            learner.announced?.version != version
+        else { return }
+        expect(configuration)
     }
 
     /// Takes the role that the election gave, now that everything that was logged has been synced and applied: what this
@@ -49,6 +67,7 @@ extension ReplicaMachine {
         learner = LearnerMachine(
             options: options, role: role, leader: leaderID, acceptedEpoch: acceptedEpoch, currentEpoch: currentEpoch,
             lastZxid: lastLogged, wantsSnapshotIn: wantsSnapshotIn, configuration: configuration, now: now)
+        learner?.hasForgotten = elector.machine.hasForgotten
     }
 
     private mutating func beginLeading() {

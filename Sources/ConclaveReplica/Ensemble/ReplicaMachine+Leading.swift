@@ -24,11 +24,19 @@ extension ReplicaMachine {
         let hasAnswered = answerAboutSessions()
         let hasAsked = confirmSyncs()
         // Who is retiring commits nothing more: what clients still want is lost with their connections.
-        let proposed = leader?.phase == .leading && diskTakesMore ? server.takeProposals() : []
+        var proposed: [Proposal] = []
+        if leader?.takesProposals == true, diskTakesMore {
+            proposed = behindChange.isEmpty ? server.takeProposals() : exchange(&behindChange, with: [])
+        }
         var proposals: [Proposal] = []
         proposals.reserveCapacity(proposed.count)
         var next = leader?.nextZxid
+        var isChanging = false
         for proposal in proposed {
+            guard !isChanging else {
+                behindChange.append(proposal)
+                continue
+            }
             guard let zxid = next, zxid == proposal.zxid else {
                 leader?.propose(proposals, now: now)
                 leave("the numbers of epoch \(currentEpoch) are used up")
@@ -39,6 +47,7 @@ extension ReplicaMachine {
                 leader?.propose(proposals, now: now)
                 proposals = []
                 announce(text, at: zxid)
+                isChanging = true
             }
             log(proposal)
             proposalSizes.record(proposal.body.count)
@@ -142,9 +151,7 @@ extension ReplicaMachine {
     private mutating func announce(_ text: [UInt8]?, at zxid: Zxid) {
         guard let coming = try? EnsembleConfiguration(text: String(decoding: text ?? [], as: UTF8.self)) else { return }
         leader?.reconfigure(to: coming, at: zxid)
-        pendingConfiguration = coming
-        elector.reconfigured(configuration, pending: coming, now: now)
-        actions.append(.announced(coming))
+        expect(coming)
     }
 
     /// Tells the preparer how things stand, for changes of the ensemble.

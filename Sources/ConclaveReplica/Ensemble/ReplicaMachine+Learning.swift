@@ -36,7 +36,7 @@ extension ReplicaMachine {
         switch action {
         case .connect: dialMaster()
         case .send(let bytes): if let learnerLink { actions.append(.link(.send(learnerLink, bytes))) }
-        case .saveAcceptedEpoch(let epoch): storage.add(.saveAcceptedEpoch(epoch))
+        case .saveAcceptedEpoch(let epoch): promise(epoch)
         case .saveCurrentEpoch(let epoch): storage.add(.saveCurrentEpoch(epoch))
         case .truncate(let zxid): storage.add(.reload(cuttingTo: zxid))
         case .beginSnapshot:
@@ -63,10 +63,7 @@ extension ReplicaMachine {
         case .commit(let zxid):
             committedThrough = max(committedThrough, zxid)
             applyCommitted()
-        case .announced(let next):
-            pendingConfiguration = next
-            elector.reconfigured(configuration, pending: next, now: now)
-            actions.append(.announced(next))
+        case .announced(let next): if next.version > configuration.version { expect(next) }
         case .adopt(let next): adopt(next)
         case .startServing(let epoch): serve(epoch)
         case .pingReceived:

@@ -21,7 +21,7 @@ extension ReplicaMachine {
     /// Whether snapshots wait for room on the disk.
     package var lacksRoom: Bool { snapshotNotBefore > now }
 
-    package mutating func requestSnapshot() { isSnapshotDue = true }
+    package mutating func requestSnapshot() { isSnapshotDue = !isHealing }
 
     /// Takes the next step if storage is ready for it.
     ///

@@ -27,6 +27,8 @@ extension ReplicaMachine {
         case .saveAcceptedEpoch(let epoch): orders.append(.saveAcceptedEpoch(epoch))
         case .saveCurrentEpoch(let epoch): orders.append(.saveCurrentEpoch(epoch))
         case .reload(let zxid): orders.append(.reload(cuttingTo: zxid))
+        case .beginHealing: orders.append(.beginHealing)
+        case .fillHoles: orders.append(.fillHoles(healing.holes, healing.entries))
         case .replaceHistory:
             isReplacingHistory = true
             snapshotNotBefore = now
@@ -64,14 +66,20 @@ extension ReplicaMachine {
         case .acceptedEpochSaved(let epoch):
             storage.done()
             acceptedEpoch = epoch
+            savedEpoch(isCurrent: false)
             leader?.savedAcceptedEpoch(now: now)
             learner?.savedAcceptedEpoch(now: now)
         case .currentEpochSaved(let epoch):
             storage.done()
             currentEpoch = epoch
+            savedEpoch(isCurrent: true)
+            dropLostChange()
             leader?.savedCurrentEpoch(now: now)
             learner?.savedCurrentEpoch(now: now)
         case .reloaded(let tree, let warnings): reloaded(tree, warnings)
+        case .beganHealing(let aside): beganHealing(aside: aside)
+        case .filledHoles(let data, let tree): filledHoles(data, tree)
+        case .foundEntries(let entries): found(entries)
         case .notCut:
             storage.done()
             learner?.truncationFailed(now: now)
@@ -132,7 +140,7 @@ extension ReplicaMachine {
 
     /// Removes old files, unless somebody needs them at the moment.
     mutating func purge() {
-        guard !isPurging, !isStopping, !storage.changesHistory else { return }
+        guard !isPurging, !isStopping, !storage.changesHistory, !isHealing else { return }
         // Snapshots may follow each other within a second, and a learner take longer than that.
         if rules.purgesAfterSnapshots, leader?.isCatchingSomebodyUp == true || relay?.isCatchingSomebodyUp == true {
             return

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
@@ -22,14 +23,22 @@ package enum StorageOrder: Sendable {
     case rollLog
     /// Remove files that nobody needs any more.
     case purge
+    /// Note that this server is not whole, and set damaged files aside.
+    case beginHealing
+    /// Mend the logs with these entries, and read everything again.
+    case fillHoles([LogHole], [Zxid: [UInt8]])
+    /// Look for entries that another server wants.
+    case findEntries([Zxid])
     /// Nothing comes after this.
     case close
 
     /// Every chore is answered with a report.
     package var isChore: Bool {
         switch self {
-        case .readHistory, .snapshot, .purge: true
-        case .append, .saveAcceptedEpoch, .saveCurrentEpoch, .reload, .receivedSnapshot, .rollLog, .close: false
+        case .readHistory, .snapshot, .purge, .findEntries: true
+        case .append, .saveAcceptedEpoch, .saveCurrentEpoch, .reload, .receivedSnapshot, .rollLog, .close,
+            .beginHealing, .fillHoles:
+            false
         }
     }
 
@@ -72,6 +81,10 @@ package enum StorageReport: Sendable {
     case historyRead(LinkID, [Proposal]?)
     case snapshot(SnapshotReport, serial: Int)
     case purged([String])
+    /// - Parameter aside: the folders into which files have gone.
+    case beganHealing(aside: [String])
+    case filledHoles(MemberData, DataTree)
+    case foundEntries([RepairMessage.Entry])
 }
 
 package enum SnapshotReport: Sendable {

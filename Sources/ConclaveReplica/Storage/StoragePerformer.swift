@@ -47,6 +47,12 @@ package struct StoragePerformer<D: Disk> {
             try store.rollLog()
             return nil
         case .purge: return .purged(try store.purge())
+        case .beginHealing: return .beganHealing(aside: try store.beginHealing())
+        case .fillHoles(let holes, let entries):
+            var loader = TreeLoader(options: treeOptions)
+            let data = try store.fill(holes, with: entries, into: &loader)
+            return .filledHoles(data, loader.tree)
+        case .findEntries(let zxids): return .foundEntries(try store.entries(zxids))
         case .close:
             try store.close()
             return nil

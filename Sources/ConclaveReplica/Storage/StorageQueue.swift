@@ -11,10 +11,12 @@ package enum StorageStep: Sendable {
     case reload(cuttingTo: Zxid?)
     /// The tree takes its place, as a snapshot.
     case replaceHistory
+    case beginHealing
+    case fillHoles
 
     var changesHistory: Bool {
         switch self {
-        case .reload, .replaceHistory: true
+        case .reload, .replaceHistory, .beginHealing, .fillHoles: true
         case .append, .saveAcceptedEpoch, .saveCurrentEpoch: false
         }
     }

@@ -24,8 +24,8 @@ extension ConfigurationKey {
         .property("datadir.autocreate", .flag(\.createsDirectories), "`true`", "create missing directories"),
         .property(
             "db.autocreate", .flag(\.createsDatabase), "`true`",
-            "with `false`, a member of an ensemble that has lost its data has no vote until it has got them from a leader, or "
-                + "a file `initialize` lies in `dataLogDir`"),
+            "whether empty servers that hear of no history begin a new ensemble; a file `initialize` in `dataLogDir` lets an "
+                + "empty server vote in any case"),
         .file(
             "clientPort", .number(\.clientPort, 0...65_535, unit: "a port, 0 picks a free one"), "required",
             "the port for clients; 0 picks a free one"),

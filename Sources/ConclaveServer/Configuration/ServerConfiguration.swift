@@ -106,10 +106,10 @@ public struct ServerConfiguration: Sendable {
     public var trustsMissingSnapshot = false
     /// Whether missing directories are made. Key `datadir.autocreate`, `true`.
     public var createsDirectories = true
-    /// Whether a member of an ensemble that has no data begins with an empty tree and votes with it. Key `db.autocreate`, `true`.
+    /// Whether a member of an ensemble that has no data votes as long as it hears of no history. Key `db.autocreate`, `true`.
     ///
-    /// With `false` it has no say until it has got the data from a leader, or a file `initialize` lies in its data directory: a
-    /// server that has lost its disk cannot help to elect others that know less than was confirmed.
+    /// That is how an ensemble begins. With `false` it has no vote until it has got the data from a leader. A file `initialize`
+    /// in its log directory lets it vote in any case.
     public var createsDatabase = true
     /// What a server that stands alone makes of the key `reconfigEnabled`, `false`: which of its two codes refuses a change of
     /// the ensemble.

@@ -72,7 +72,7 @@ enum Starter {
         treeOptions.digestEnabled = options.digestEnabled
         treeOptions.extendedTypes = options.extendedTypes
         treeOptions.hashSeed = options.hashSeed
-        var data = try OpenedData.open(configuration, treeOptions: treeOptions, seed: random.next())
+        let data = try OpenedData.open(configuration, treeOptions: treeOptions, seed: random.next())
         let allWarnings = warnings + data.warnings
         for warning in allWarnings { log.record(ServerEvent(.warning, warning)) }
 
@@ -93,7 +93,7 @@ enum Starter {
             options: options, tree: data.tree, commandWords: AdminCommands.words, at: SystemClock.moment())
         let replica =
             if let ensemble = configuration.ensemble, let id = ensemble.myID {
-                try EnsembleStarter.replica(configuration, ensemble, as: id, server, &data)
+                EnsembleStarter.replica(configuration, ensemble, as: id, server, data)
             } else {
                 ReplicaMachine(
                     alone: server, rules: configuration.storageRules, replayed: data.recovered.replayed,

@@ -54,23 +54,19 @@ enum EnsembleStarter {
     /// The machine of a server of an ensemble.
     static func replica(
         _ configuration: ServerConfiguration, _ ensemble: EnsembleSettings, as id: ServerID, _ server: ServerMachine,
-        _ data: inout OpenedData
-    ) throws(ZooKeeperError) -> ReplicaMachine {
-        let epochs: StoredEpochs
-        do throws(StorageError) {
-            epochs = try data.store.loadEpochs()
-        } catch {
-            throw ZooKeeperError(
-                .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)
-        }
+        _ data: OpenedData
+    ) -> ReplicaMachine {
+        let epochs = data.found.epochs
         let options = ensemble.options(
             as: id, tickMilliseconds: configuration.tickTimeMilliseconds,
             maximumFrameBytes: configuration.maximumFrameBytes)
-        return ReplicaMachine(
+        var replica = ReplicaMachine(
             options: options, configuration: ensemble.configuration, pending: ensemble.pending,
             role: ensemble.me?.role ?? ensemble.expectedRole ?? .participant,
             standaloneEnabled: ensemble.standaloneEnabled, server: server, rules: configuration.storageRules,
             replayed: data.recovered.replayed, acceptedEpoch: epochs.accepted, currentEpoch: epochs.current,
             hasDatabase: !data.recovered.isBlank, history: data.recent.map { Proposal($0) }, now: SystemClock.now())
+        replica.assess(data.found)
+        return replica
     }
 }

@@ -18,12 +18,14 @@ extension ServerDriver: PeerNetworkDelegate {
 
     /// Writes a configuration where the next start finds it. Rare and short, so the loop waits for the disk.
     func store(_ next: EnsembleConfiguration, isInForce: Bool) {
-        note(.info, "configuration \(String(next.version, radix: 16)) is \(isInForce ? "in force" : "proposed")")
+        let isCurrent = isInForce || next.version == replica.configuration.version
+        note(.info, "configuration \(String(next.version, radix: 16)) is \(isCurrent ? "in force" : "proposed")")
         guard let ensemble = configuration.ensemble, ensemble.reconfigEnabled, let files = ensemble.files else {
             return
         }
         do throws(ZooKeeperError) {
             if isInForce {
+                guard !replica.isJoining else { return }
                 let listsPort = ensemble.myID.flatMap { next.member($0)?.clientPort } != nil
                 try files.activate(next, listsClientPort: listsPort)
             } else {

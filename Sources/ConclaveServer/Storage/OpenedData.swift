@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveStorage
@@ -6,15 +7,17 @@ import ConclaveTree
 
 /// A data directory that has been locked and read: the tree, and the store that goes on from there.
 struct OpenedData {
-    var store: Store<FileDisk>
+    let store: Store<FileDisk>
     let tree: DataTree
     let locks: [DirectoryLock]
-    let recovered: Recovered
+    let found: MemberData
     /// The newest transactions, for servers that catch up.
     let recent: [Transaction]
     let loadMilliseconds: Int64
     /// What an operator should know.
     let warnings: [String]
+
+    var recovered: Recovered { found.recovered }
 
     /// Locks and reads the directories of a configuration. Blocks; a million nodes take about a second.
     ///
@@ -46,20 +49,34 @@ struct OpenedData {
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,
             options: configuration.storageOptions(seed: seed))
         do throws(StorageError) {
-            let recovered = try store.recover(into: &loader)
+            var found = MemberData()
+            if let ensemble = configuration.ensemble, let id = ensemble.myID {
+                found = try store.recover(member: id.rawValue, into: &loader)
+                if ensemble.configuration.voters == [id], ensemble.pending == nil { try refuseDamage(found) }
+            } else {
+                found.recovered = try store.recover(into: &loader)
+            }
             try refuse(loader.problems)
-            var warnings = recovered.warnings + loader.problems.map(\.description)
+            var warnings = found.recovered.warnings + loader.problems.map(\.description)
             warnings += loader.digestMismatches.map {
                 "replaying \($0.zxid): the digest of the tree is \($0.found), the log says \($0.expected)"
             }
             return OpenedData(
-                store: store, tree: loader.tree, locks: locks, recovered: recovered,
+                store: store, tree: loader.tree, locks: locks, found: found,
                 recent: Array(loader.recent),
                 loadMilliseconds: SystemClock.now().milliseconds(since: start), warnings: warnings)
         } catch {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)
         }
+    }
+
+    /// Nobody can heal the only voter.
+    private static func refuseDamage(_ found: MemberData) throws(StorageError) {
+        guard case .damaged(let error, _) = found.soundness else { return }
+        throw StorageError(
+            error.code, file: error.file, offset: error.offset, error.finding,
+            advice: "Restore a backup; or, to go on without what is lost, run: " + found.lastResort)
     }
 
     /// Problems that would lose data if the server went on.

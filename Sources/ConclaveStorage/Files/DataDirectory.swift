@@ -18,6 +18,12 @@ struct DataDirectory: Sendable {
         logs = PathText.join(logDirectory, FileName.versionDirectory)
     }
 
+    /// That of snapshots, and that of logs if it is another.
+    var folders: [String] { logs == snapshots ? [snapshots] : [snapshots, logs] }
+
+    /// Where damaged files go: inside their folder, because that may be a file system of its own.
+    static func aside(_ folder: String) -> String { PathText.join(folder, FileName.damaged) }
+
     func snapshotPath(_ name: String) -> String { PathText.join(snapshots, name) }
     func logPath(_ zxid: Zxid) -> String { PathText.join(logs, FileName.log(zxid)) }
     var confirmedPath: String { PathText.join(logs, FileName.confirmed) }

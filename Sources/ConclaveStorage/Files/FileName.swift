@@ -6,6 +6,8 @@ import ConclaveCore
 /// <dataDir>/myid                     the server's number
 /// <dataDir>/version-2/snapshot.<zxid>[.gz|.snappy]
 /// <dataDir>/version-2/acceptedEpoch, currentEpoch
+/// <dataDir>/version-2/conclave.member, conclave.healing, conclave.damaged/
+/// <dataDir>/conclave.accept-loss     a person lets the server vote although it has lost data
 /// <dataLogDir>/initialize            an empty start is allowed
 /// <dataLogDir>/version-2/log.<zxid>
 /// <dataLogDir>/version-2/conclave.confirmed
@@ -21,11 +23,24 @@ package enum FileName {
     package static let initialize = "initialize"
     /// See ``ConfirmedMark``.
     package static let confirmed = "conclave.confirmed"
+    /// See ``MemberRecord``.
+    package static let member = "conclave.member"
+    /// It is there while a server fetches what it has lost.
+    package static let healing = "conclave.healing"
+    /// The folder of files that have been set aside.
+    package static let damaged = "conclave.damaged"
+    package static let acceptLoss = "conclave.accept-loss"
     /// Files with this ending are being written; a crash leaves them behind.
     package static let temporarySuffix = ".tmp"
 
     package static func log(_ zxid: Zxid) -> String { "log." + hexadecimal(zxid) }
     package static func snapshot(_ zxid: Zxid) -> String { "snapshot." + hexadecimal(zxid) }
+
+    /// Whether a file is part of a server's history or of its promises.
+    static func isOfStore(_ name: String) -> Bool {
+        logZxid(name) != nil || snapshot(name) != nil
+            || [acceptedEpoch, currentEpoch, currentEpoch + temporarySuffix, confirmed, member].contains(name)
+    }
 
     static func hexadecimal(_ zxid: Zxid) -> String { String(UInt64(bitPattern: zxid.rawValue), radix: 16) }
 

@@ -138,6 +138,12 @@ enum PathText {
         directory.hasSuffix("/") ? directory + name : directory + "/" + name
     }
 
+    /// As one word for a shell.
+    static func quoted(_ path: String) -> String {
+        let word = path.hasPrefix("-") ? "./" + path : path
+        return "'" + word.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
+    }
+
     /// The folder above; `/` for what lies in the root, `.` for a bare name.
     static func parent(of path: String) -> String {
         var text = path[...]

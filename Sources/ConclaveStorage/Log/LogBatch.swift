@@ -15,6 +15,8 @@ package struct LogBatch: Sendable {
     private(set) var longest = 0
     /// The first transaction that did not follow the one before; the store refuses such a batch.
     private(set) var firstGap: Zxid?
+    /// Where epochs begin behind the first transaction.
+    private(set) var joints: [EpochJoints.Joint] = []
 
     package init() {}
 
@@ -61,6 +63,8 @@ package struct LogBatch: Sendable {
             firstZxid = zxid
         } else if firstGap == nil, !lastZxid.isFollowed(by: zxid) {
             firstGap = zxid
+        } else if zxid.counter == 1 {
+            joints.append(.init(epoch: zxid.epoch, before: lastZxid))
         }
         lastZxid = zxid
         count += 1

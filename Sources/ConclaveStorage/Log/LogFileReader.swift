@@ -145,7 +145,19 @@ struct LogFileReader<D: Disk> {
         return (zxid, offset + Int64(range.count))
     }
 
-    private mutating func readHeader(_ volume: inout Volume<D>) throws(StorageError) -> LogDamage? {
+    /// The entry at an offset, if a whole one stands there. Quick to say no.
+    mutating func wholeEntry(at offset: Int64, _ volume: inout Volume<D>) throws(StorageError) -> (Zxid, Range<Int64>)?
+    {
+        guard let header = try window.load(offset, LogFormat.entryHeaderBytes, &volume) else { return nil }
+        let (checksum, length) = LogFormat.entryHeader(window.buffer.span.extracting(header))
+        guard UInt32(exactly: checksum) != nil, length > 0,
+            case .transaction(let range) = try entry(at: offset, &volume),
+            let zxid = try? TransactionCodec.peekZxid(ByteReader(window.buffer, in: range))
+        else { return nil }
+        return (zxid, offset..<offset + Int64(LogFormat.entryHeaderBytes + range.count + 1))
+    }
+
+    mutating func readHeader(_ volume: inout Volume<D>) throws(StorageError) -> LogDamage? {
         let headerBytes = LogFormat.headerBytes
         guard let range = try window.load(0, headerBytes, &volume) else {
             return LogDamage(kind: .cut(missingBytes: Int64(headerBytes) - window.size), offset: 0, end: window.size)

@@ -25,6 +25,7 @@ struct LogReplay<D: Disk> {
     /// Transactions that stood there once more.
     private(set) var repeated = 0
     private var recent = RecentEntries()
+    var joints = EpochJoints()
     /// The parts of files behind the mark: what they hold may never have been synced.
     private(set) var unconfirmed: [(file: Zxid, range: Range<Int64>)] = []
 
@@ -172,6 +173,11 @@ struct LogReplay<D: Disk> {
                 .corrupt, file: path, offset: offset, "transaction \(zxid) stands behind \(last), which is later")
         }
         guard zxid > base else { return }
+        if joints.separates(end, from: zxid) {
+            throw StorageError(
+                .gap, file: path, offset: offset,
+                "transactions are missing between \(end) and \(zxid): a log or a snapshot is gone or cut")
+        }
         guard end.isFollowed(by: zxid) else {
             let expected = Zxid(rawValue: end.rawValue &+ 1)
             guard isFirst || end.epoch != zxid.epoch else {
@@ -181,7 +187,7 @@ struct LogReplay<D: Disk> {
             throw StorageError(
                 .gap, file: path, offset: offset,
                 "transactions are missing: expected \(expected), found \(zxid). A log between \(FileName.log(expected)) "
-                    + "and this one is gone or cut; restore it from a copy")
+                    + "and this one is gone or cut", advice: "Restore it from a copy")
         }
     }
 
@@ -205,8 +211,8 @@ struct LogReplay<D: Disk> {
         guard isPassable else {
             throw StorageError(
                 .corrupt, file: reader.path, offset: damage.offset,
-                "\(damage) (after transaction \(end)); the next log begins with \(following), so what stood here is lost. "
-                    + "Restore the file from a copy")
+                "\(damage) (after transaction \(end)); the next log begins with \(following), so what stood here is lost",
+                advice: "Restore the file from a copy")
         }
         warnings.append("\(reader.path) at byte \(damage.offset): an unfinished write was passed over: \(damage)")
     }

@@ -34,7 +34,7 @@ package struct TornTail: Equatable, Sendable {
 /// 3. no single flipped bit explains the damage, and
 /// 4. no whole entry follows; or, in logs with a mark, none further away than one write reaches.
 ///
-/// Everything else is damage, and the server refuses to start.
+/// Everything else is damage.
 ///
 /// Source: the all-zero-sector rule is that of etcd's log; the rest is in the storage rules of the project.
 struct TailInspector<D: Disk> {
@@ -94,8 +94,7 @@ struct TailInspector<D: Disk> {
     private func error(_ damage: LogDamage, _ reason: String) -> StorageError {
         StorageError(
             .corrupt, file: reader.path, offset: damage.offset,
-            "\(damage) (after transaction \(last)); \(reason). Restore the file from a copy, or move the data directory "
-                + "aside and let this server fetch everything from the others")
+            "\(damage) (after transaction \(last)); \(reason)", advice: "Restore the file from a copy")
     }
 
     private mutating func endOfBytes(

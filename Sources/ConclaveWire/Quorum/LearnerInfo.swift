@@ -19,6 +19,8 @@ package struct LearnerInfo: Equatable, Sendable {
     package var configurationVersion: Int64
     /// For how long after a PING this learner helps nobody else to lead; `nil` if it knows nothing of leases and heartbeats.
     package var leaseMilliseconds: Int32?
+    /// It has lost data, and may have promised another leader what it no longer knows.
+    package var hasForgotten = false
 
     package init(
         serverID: ServerID?, protocolVersion: Int32 = LearnerInfo.protocolVersion, configurationVersion: Int64,
@@ -37,16 +39,18 @@ package struct LearnerInfo: Equatable, Sendable {
         serverID = (try? reader.readInt64()).map(ServerID.init(rawValue:))
         protocolVersion = (try? reader.readInt32()) ?? 0
         configurationVersion = (try? reader.readInt64()) ?? 0
-        if data?.count == 24 { leaseMilliseconds = try? reader.readInt32() }
+        if (4...5).contains(reader.remaining) { leaseMilliseconds = try? reader.readInt32() }
+        if reader.offset >= 20, reader.remaining == 1 { hasForgotten = (try? reader.readBool()) == true }
     }
 
-    /// 20 bytes, or 24 with a lease.
+    /// 20 bytes, four more with a lease, and one more if it has forgotten.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 24)
         writer.writeInt64(serverID?.rawValue ?? -1)
         writer.writeInt32(protocolVersion)
         writer.writeInt64(configurationVersion)
         if let leaseMilliseconds { writer.writeInt32(leaseMilliseconds) }
+        if hasForgotten { writer.writeByte(1) }
         return writer.bytes
     }
 }

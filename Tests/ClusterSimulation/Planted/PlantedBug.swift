@@ -73,4 +73,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     // Limits; found by runs that try them (`simulate --limits`).
     /// A leader takes no longer packets than it takes requests (an ordinary client then cuts a follower off).
     case takesShorterPackets
+
+    // Lost disks; found by runs that have them (`simulate --damage`).
+    /// A server whose disk was replaced votes at once.
+    case votesWithEmptyDisk
 }

@@ -11,6 +11,7 @@ struct ClusterOptions: Sendable {
 
     let servers: Int
     let observers: Int
+    let resizes: Bool
     var commitLogCount: Int
     var snapshotEvery: Int
     /// Of each server, by number: one that sends snapshots may be followed by one that sends logs.
@@ -45,6 +46,7 @@ struct ClusterOptions: Sendable {
     init(_ options: SimulationOptions, triesLimits: Bool = false) {
         servers = options.servers
         observers = options.observers
+        resizes = options.resizes
         var random = SeededRandom(seed: options.seed ^ 0x636C_7573_7465_7221)
         commitLogCount = Int(random.magnitude(2...200))
         snapshotEvery = Int(random.magnitude(8...400))
@@ -126,7 +128,8 @@ struct ClusterOptions: Sendable {
     }
 
     func configuration(seenBy id: ServerID, _ planted: PlantedBug?) -> EnsembleConfiguration {
-        let members = (1...servers).map { number in
+        // The file of a server that is to join lists the present ones and itself.
+        let members = (1...servers).filter { !resizes || $0 == 1 || $0 == id.rawValue }.map { number in
             let member = ServerID(rawValue: Int64(number))
             return EnsembleMember(
                 id: member,
@@ -168,6 +171,7 @@ struct ClusterOptions: Sendable {
             if id.rawValue != servers - observers { options.syncLimit = 2 }
         }
         if planted == .overstaysLease { options.leasePercent = 1_000 }
+        options.reconfigEnabled = resizes
         options.commitLogCount = commitLogCount
         options.snapshotSizeFactor = snapshotSizeFactors[Int(id.rawValue) - 1]
         // It takes one that sends snapshots, and one that got one and sends its logs.
@@ -185,6 +189,7 @@ struct ClusterOptions: Sendable {
         options.tickMilliseconds = Self.tickMilliseconds
         options.serverID = UInt8(truncatingIfNeeded: id.rawValue)
         options.hashSeed = hashSeed
+        if resizes { (options.reconfigEnabled, options.superDigest) = (true, Resizer.digest) }
         options.readOnlyMode = readOnlyMode
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)

@@ -57,7 +57,7 @@ extension ReplicaServer {
             unapplied = RingBuffer()
             lastLogged = zxid
         case .saveCurrentEpoch: adopted = lastLogged
-        case .saveAcceptedEpoch, .reload: break
+        case .saveAcceptedEpoch, .reload, .beginHealing, .fillHoles: break
         }
     }
 
@@ -67,14 +67,28 @@ extension ReplicaServer {
         switch report {
         case .appended(let receipt, _, _): world.observe(.durable(through: receipt.through))
         case .acceptedEpochSaved(let epoch): world.observe(.acceptedEpoch(epoch))
-        case .currentEpochSaved(let epoch): world.observe(.currentEpoch(epoch))
+        case .currentEpochSaved(let epoch):
+            world.observe(.currentEpoch(epoch))
+            if world.view.servers[world.process].owed != nil { world.observe(.healed(byLeader: true)) }
         case .reloaded, .notCut:
             lastLogged = performer?.store.lastZxid ?? .zero
             if case .reloaded = report { unapplied = RingBuffer() }
             world.observe(.recovered(through: lastLogged))
         case .snapshot(.installed, _): world.observe(.durable(through: performer?.store.lastZxid ?? .zero))
-        case .historyRead, .snapshot, .purged: break
+        case .filledHoles(let found, _): observe(found, byLeader: false, &world)
+        case .historyRead, .snapshot, .purged, .beganHealing, .foundEntries: break
         }
+    }
+
+    /// Tells of what has been read from the disk.
+    mutating func observe(_ found: MemberData, byLeader: Bool = true, _ world: inout World) {
+        let known = world.view.servers[world.process]
+        if found.soundness.isDamaged || known.isDamaged && found.soundness != .whole { world.observe(.forgot) }
+        lastLogged = max(found.recovered.lastZxid, .zero)
+        world.observe(.recovered(through: lastLogged))
+        world.observe(.acceptedEpoch(found.epochs.accepted))
+        world.observe(.currentEpoch(found.epochs.current))
+        if known.owed != nil, found.soundness == .whole { world.observe(.healed(byLeader: byLeader)) }
     }
 
     /// Asked without a closure, which would be given a copy of the whole node.
@@ -128,7 +142,7 @@ extension LogEntry {
         // Refused because of the session, not of the request: no model of the tree can foresee it.
         case .error(let code) where SessionRefusal.codes.contains(code) || code == SizeRefusal.code: kind = .other
         case .multi(let parts) where parts.contains(.error(code: SizeRefusal.code)): kind = .other
-        default: if header.session == .none { kind = .other }
+        default: if header.session == .none || header.cxid == Resizer.xid { kind = .other }
         }
         var fingerprint: UInt64 = 0xCBF2_9CE4_8422_2325
         for byte in Proposal(transaction).body { fingerprint = (fingerprint ^ UInt64(byte)) &* 0x100_0000_01B3 }

@@ -73,6 +73,7 @@ package struct ReplicaServer: SimulatedServer {
     var hasClientWork = false
     let triesLimits: Bool
     var mischief = Mischief()
+    var resizer = Resizer()
 
     package var disk: SimulatedDisk {
         get { performer?.store.disk.disk ?? lostDisk }
@@ -109,16 +110,19 @@ package struct ReplicaServer: SimulatedServer {
         var treeOptions = TreeOptions()
         treeOptions.hashSeed = seed
         var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogCount + 1)
-        let recovered = try store.recover(into: &loader)
-        let epochs = try store.loadEpochs()
+        var found = MemberData()
+        if cluster.servers == 1 {
+            found.recovered = try store.recover(into: &loader)
+        } else {
+            found = try store.recover(member: id.rawValue, into: &loader)
+        }
+        let (recovered, epochs) = (found.recovered, found.epochs)
+        let stored = Resizer.configurations(on: store.disk.disk)
         if let mismatch = loader.digestMismatches.first {
             world.fail("equal histories give equal states", "replaying \(mismatch.zxid) gave another digest")
         }
         if let problem = loader.problems.first { world.fail("a snapshot is whole", "\(problem)") }
-        lastLogged = max(recovered.lastZxid, .zero)
-        world.observe(.recovered(through: lastLogged))
-        world.observe(.acceptedEpoch(epochs.accepted))
-        world.observe(.currentEpoch(epochs.current))
+        observe(found, &world)
         world.tap(.started(acceptedEpoch: epochs.accepted, currentEpoch: epochs.current, last: lastLogged))
         let server = ServerMachine(
             options: cluster.server(id, hashSeed: seed), tree: loader.tree, commandWords: [],
@@ -129,11 +133,14 @@ package struct ReplicaServer: SimulatedServer {
                     alone: server, rules: cluster.rules, replayed: recovered.replayed, now: world.now)
             } else {
                 ReplicaMachine(
-                    options: ensemble, configuration: cluster.configuration(seenBy: id, planted),
-                    role: cluster.role(of: id, planted), server: server, rules: cluster.rules,
+                    options: ensemble, configuration: stored.inForce ?? cluster.configuration(seenBy: id, planted),
+                    pending: stored.pending,
+                    role: cluster.role(of: id, planted), standaloneEnabled: false, server: server, rules: cluster.rules,
                     replayed: recovered.replayed, acceptedEpoch: epochs.accepted, currentEpoch: epochs.current,
-                    history: loader.recent.map { Proposal($0) }, now: world.now)
+                    hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) }, now: world.now)
             }
+        if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
+        replica.assess(found)
         performer = StoragePerformer(store, for: replica)
         companion = performer?.forChores(on: PlantedDisk(SimulatedDisk(), planted: nil))
         replica.handle(.start, at: Moment(world.now, world.wall))
@@ -164,6 +171,7 @@ package struct ReplicaServer: SimulatedServer {
 
     package mutating func tick(world: inout World) {
         endSessionEarly(world)
+        if cluster.resizes { resize(&world) }
         replica?.handle(.tick, at: Self.moment(world, planted))
         work(&world)
     }
@@ -202,7 +210,8 @@ package struct ReplicaServer: SimulatedServer {
     private mutating func perform(_ action: ReplicaAction, _ world: inout World) {
         switch action {
         case .link(let action): perform(action, &world)
-        case .adopt, .announced: break
+        case .adopt(let configuration): adopt(configuration, &world)
+        case .announced(let configuration): announce(configuration)
         case .roleChanged(let role): changed(role, &world)
         case .note(let event):
             world.note("\(event.level): \(event.message)")

@@ -80,8 +80,8 @@ struct AdoptionTests {
         #expect(machine.configuration.version == 5)
     }
 
-    @Test("While a change is pending both configurations must agree, and the voters of both are told")
-    func bothQuorums() throws {
+    @Test("While a change is pending the old voters elect, and wait a while for news from the new ones")
+    func pendingChange() throws {
         var machine = try machine(pending: "server.1=h1:1:2\nserver.4=h4:1:2\nserver.5=h5:1:2\nversion=6")
         machine.start(zxid: Zxid(rawValue: 7), currentEpoch: 0, now: now)
         #expect(machine.takeActions().count == 4)
@@ -91,7 +91,9 @@ struct AdoptionTests {
         let text = machine.configuration.text
         machine.received(vote(for: 1, round: 2, configuration: text), from: ServerID(rawValue: 2), now: now)
         #expect(machine.state == .looking)
-        machine.received(vote(for: 1, round: 2, configuration: text), from: ServerID(rawValue: 4), now: now)
+        machine.tick(now: now.advanced(byMilliseconds: 199))
+        #expect(machine.state == .looking)
+        machine.tick(now: now.advanced(byMilliseconds: 200))
         #expect(machine.state == .leading)
     }
 

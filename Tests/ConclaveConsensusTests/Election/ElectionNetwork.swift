@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
+import Testing
 
 /// Electors joined by simulated connections: bytes arrive in order, late, in pieces or not at all; everything from one
 /// seed.
@@ -126,6 +127,7 @@ struct ElectionNetwork {
         while let actions = electors[id]?.takeActions(), !actions.isEmpty {
             for action in actions {
                 switch action {
+                case .foundHistory, .repair: Issue.record("all servers are whole")
                 case .link(.dial(_, let to, _)): dial(from: id, to: to.rawValue)
                 case .link(.send(let link, let bytes)): send(bytes, on: link)
                 case .link(.close(let link, _)): close(link)

@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
+import Testing
 
 /// Election machines around one table: what one says the others hear at once, in the order it was said.
 struct ElectionTable {
@@ -94,6 +95,7 @@ struct ElectionTable {
         for id in machines.keys.sorted() {
             for action in machines[id]?.takeActions() ?? [] {
                 switch action {
+                case .foundHistory: Issue.record("all servers are whole")
                 case .send(let message, let to): underWay.append((id, to.rawValue, message))
                 case .decided(let leader, let state): decisions.append((id, leader.rawValue, state))
                 case .connectAll, .adopt, .lookingSeen, .leaderLooking, .note: break

@@ -6,6 +6,17 @@ import Testing
 
 /// Activation, proposals and commits: QuorumProtocol.md, section 7.4.
 struct LeaderBroadcastTests {
+    @Test("Acknowledgements that arrive together make one commit")
+    func rowOfAcknowledgements() throws {
+        var harness = try LeaderHarness()
+        let link = harness.lead(with: [2])[0]
+        harness.propose(count: 3)
+        harness.synced(Zxid(epoch: 1, counter: 3))
+        _ = harness.actions()
+        harness.deliver((1...3).flatMap { QuorumPacket(.ack, zxid: Zxid(epoch: 1, counter: $0)).bytes }, on: link)
+        #expect(harness.actions() == [.commit(through: Zxid(epoch: 1, counter: 3))])
+    }
+
     @Test("The leader is active when a quorum has acknowledged NEWLEADER, and not before")
     func activation() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])

@@ -36,6 +36,4 @@ struct ProcessState: Sendable {
     /// Its next start meets a failing disk at so many operations.
     var crashInRecovery: Int?
     var readFailureAtStart: Int?
-    /// Its disk was damaged, and it has noticed: it need not come back.
-    var isExcused = false
 }

@@ -69,25 +69,6 @@ extension Simulation {
         }
     }
 
-    /// Flips a bit in one of a server's files, if enough others are whole.
-    mutating func damage(_ fault: PlannedFault, _ target: Int, _ until: Int64) -> Bool {
-        let voters = options.servers - options.observers
-        let damaged = isServer.count { world.view.servers[$0].isDamaged || $0 == target }
-        guard damaged <= (voters - 1) / 2, world.processes[target].isUp else { return false }
-        end(target, powerLoss: false, survival: .processOnly, restartAt: until)
-        // Small files are markers and numbers, which have no checksum of their own in the formats that have to be kept.
-        let files = disks[target].paths.filter { (disks[target].contents(of: $0)?.count ?? 0) >= Self.damageableBytes }
-        guard !files.isEmpty else { return false }
-        let path = files[Int(fault.choice % UInt64(files.count))]
-        let bits = (disks[target].contents(of: path)?.count ?? 0) * 8
-        disks[target].flipBit(world.networkRandom.index(below: bits), in: path)
-        world.note("flips a bit in \(path)")
-        world.judge.damaged(server: target)
-        return true
-    }
-
-    private static var damageableBytes: Int { 64 }
-
     mutating func shiftClock(_ fault: PlannedFault, _ target: Int) -> Bool {
         let process = Int(fault.choice % UInt64(world.processes.count))
         switch fault.kind {

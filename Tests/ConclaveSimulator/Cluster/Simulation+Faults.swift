@@ -40,7 +40,7 @@ extension Simulation {
         case .kill, .killAll, .powerLoss, .powerLossAll, .restartLoop, .killInStorage, .powerLossInStorage,
             .crashInRecovery, .killClient:
             happened = crash(fault, target, until)
-        case .damageDisk: happened = damage(fault, target, until)
+        case .flipBit, .cutFile, .loseFile, .emptyDisk, .foreignDisk: happened = damage(fault, target, until)
         case .slowDisk:
             active.diskDelay = (until - world.time) / 20
             world.processes[target].storageDelay += active.diskDelay

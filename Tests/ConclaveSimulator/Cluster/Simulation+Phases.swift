@@ -55,7 +55,7 @@ extension Simulation {
                     servers[process]?.disk.readFailures = [:]
                     servers[process]?.disk.crashAtOperation = nil
                 }
-            } else if !world.processes[process].isExcused {
+            } else {
                 world.queue.plan(
                     .restart, process, stamp: 0, at: world.time + world.networkRandom.below(100_000_000))
             }
@@ -63,11 +63,13 @@ extension Simulation {
         writesBeforeHealing = clients.map { $0?.answeredWrites ?? 0 }
     }
 
-    private var mustServe: [Int] { isServer.filter { !world.processes[$0].isExcused } }
+    private var mustServe: [Int] { isServer.filter { !options.resizes || world.voters >> UInt64($0) & 1 == 1 } }
+    private var isResized: Bool { !options.resizes || world.view.resizings >= 3 }
 
     /// A leader, whom all follow, and an answer for each client since healing began.
     private var isHealed: Bool {
-        guard world.view.leader != nil, mustServe.allSatisfy({ world.view.servers[$0].applied != nil }) else {
+        guard isResized, world.view.leader != nil, mustServe.allSatisfy({ world.view.servers[$0].applied != nil })
+        else {
             return false
         }
         return clients.indices.allSatisfy { (clients[$0]?.answeredWrites ?? 0) > writesBeforeHealing[$0] }
@@ -82,6 +84,7 @@ extension Simulation {
     private var whatIsMissing: String {
         var missing: [String] = []
         if world.view.leader == nil { missing.append("no leader") }
+        if !isResized { missing.append("only \(world.view.resizings) changes of the ensemble") }
         for server in mustServe {
             let view = world.view.servers[server]
             guard world.processes[server].isUp else {
@@ -144,6 +147,11 @@ extension Simulation {
         report.faults = world.faultCounts
         report.answeredWrites = buriedWrites + clients.reduce(0) { $0 + ($1?.answeredWrites ?? 0) }
         report.tallies = tallies
+        if options.resizes { report.tallies["changes of the ensemble"] = world.view.resizings }
+        if options.damagesDisks {
+            report.tallies["servers healed by a leader"] = world.view.healings.byLeader
+            report.tallies["logs mended"] = world.view.healings.byEntries
+        }
         for record in witnesses.map(\.record) {
             report.operations += record.operations.count
             report.unknown += record.operations.count { $0.answer == nil }

@@ -170,11 +170,6 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         if let reason = world.processes[process].stopReason {
             world.note("stops: \(reason)")
             if case .fatal(let text) = reason { world.fail("no server ends without a cause", text) }
-            if case .disk = reason, isServer.contains(process), world.view.servers[process].isDamaged {
-                world.processes[process].isExcused = true
-                end(process, powerLoss: false, survival: .processOnly, restartAt: nil)
-                return
-            }
             // A disk that failed once does not fail at the next start, unless a fault says so again.
             let pause = 20_000_000 + world.networkRandom.below(1_000_000_000)
             end(process, powerLoss: false, survival: .processOnly, restartAt: world.time + pause)

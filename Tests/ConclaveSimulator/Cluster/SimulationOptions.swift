@@ -7,6 +7,10 @@ package struct SimulationOptions: Sendable, Equatable {
     /// How many of the servers, the last ones, do not vote.
     package var observers = 0
     package var clients = 4
+    /// The first server begins as the only voter; the ensemble grows to three, to five, and shrinks to three.
+    package private(set) var resizes = false
+    /// Disks are damaged and replaced, besides the faults of the profile.
+    package var damagesDisks = false
     /// How long faults are allowed.
     package var safetyMilliseconds: Int64 = 10_000
     /// How soon after the last fault there must be a leader whom all follow, and an answered write for each client.
@@ -26,6 +30,9 @@ package struct SimulationOptions: Sendable, Equatable {
     package var hasJudges = true
 
     package init(seed: UInt64) { self.seed = seed }
+
+    /// Two clients do: these runs are about the servers.
+    package mutating func resize() { (resizes, servers, observers, clients) = (true, 5, 0, 2) }
 
     /// Draws sizes and speeds from the seed.
     package static func drawn(seed: UInt64) -> SimulationOptions {

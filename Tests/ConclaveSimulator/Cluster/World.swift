@@ -39,7 +39,7 @@ package struct World: Sendable {
         var random = SeededRandom(seed: options.seed)
         networkRandom = random.branch()
         reach = Reachability(count: count)
-        let voters = options.servers - options.observers
+        let voters = options.resizes ? 1 : options.servers - options.observers
         judge = Judge(servers: options.servers, voters: 1 << UInt64(voters) - 1)
         processes = (0..<count).map { _ in
             var state = ProcessState()

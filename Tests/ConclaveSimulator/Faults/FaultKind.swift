@@ -61,9 +61,14 @@ package enum FaultKind: UInt8, Sendable, CaseIterable {
     case failDisk
     case fillDisk
     case failReading
-    /// A bit of a file is flipped while the server is down. Never on more servers than may be missing: what they forget
-    /// the others must still have.
-    case damageDisk
+
+    // Damage, while the server is down. Never on more servers than may be missing: what they lose the others must still have.
+    case flipBit
+    case cutFile
+    case loseFile
+    case emptyDisk
+    /// It gets a copy of another server's.
+    case foreignDisk
 
     // Clocks.
     case drift
@@ -81,7 +86,7 @@ package enum FaultKind: UInt8, Sendable, CaseIterable {
         .powerLossInStorage, .crashInRecovery, .pauseClient, .killClient,
     ]
     package static let disks: [FaultKind] = [.slowDisk, .stallDisk, .failDisk, .fillDisk, .failReading]
-    package static let damage: [FaultKind] = [.damageDisk]
+    package static let damage: [FaultKind] = [.flipBit, .cutFile, .loseFile, .emptyDisk, .foreignDisk]
     package static let clocks: [FaultKind] = [.drift, .wallForward, .wallBackward]
 }
 

@@ -68,6 +68,11 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: faults)
     }
 
+    func withDamage(seed: UInt64, safetyMilliseconds: Int64) -> FaultPlan {
+        let damage = Self.drawn(seed: ~seed, profile: .damage, safetyMilliseconds: safetyMilliseconds)
+        return FaultPlan(faults: (faults + damage.faults).sorted { $0.atMilliseconds < $1.atMilliseconds })
+    }
+
     /// One leader after the other is cut off or paused for long enough to be replaced, and its clock goes at another rate before.
     private static func leaders(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
@@ -134,7 +139,8 @@ package struct FaultProfile: Sendable, Equatable {
 
     package static let none = FaultProfile("none", [])
     /// Whatever a server must survive by itself.
-    package static let everything = FaultProfile("everything", FaultKind.allCases.filter { $0 != .damageDisk })
+    package static let everything = FaultProfile(
+        "everything", FaultKind.allCases.filter { !FaultKind.damage.contains($0) })
     package static let network = FaultProfile("network", FaultKind.network)
     package static let disks = FaultProfile(
         "disks", FaultKind.disks + [.kill, .powerLoss, .powerLossAll, .killInStorage, .powerLossInStorage])
@@ -173,20 +179,21 @@ package struct FaultProfile: Sendable, Equatable {
     /// Leaders that are replaced while their clients still ask them: see ``FaultPlan``.
     package static let leaders = FaultProfile("leaders", [.isolateFromServers, .pause, .drift])
 
-    /// For servers that tell damage from a torn write: one that finds any must keep out or have lost nothing.
-    package static let damage: FaultProfile = {
-        var profile = FaultProfile(
-            "damage", [.damageDisk, .kill, .killAll, .powerLoss, .powerLossAll, .killInStorage, .isolateFromServers])
-        profile.kindsPerMille = 700
+    /// Comes on top of another profile: see ``SimulationOptions/damagesDisks``.
+    fileprivate static let damage: FaultProfile = {
+        var profile = FaultProfile("damage", FaultKind.damage)
+        profile.kindsPerMille = 600
+        profile.intervalMilliseconds = 150...1_000
+        profile.durationMilliseconds = 5...800
         return profile
     }()
 
-    /// What every cluster must stand; ``damage`` is for those whose servers find it.
+    /// What every cluster must stand.
     package static let all: [FaultProfile] = [
         .none, .everything, .network, .disks, .clocks, .crashes, .sessions, .absences,
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.damage, .leaders]).first { $0.name == name }
+        (all + [.leaders]).first { $0.name == name }
     }
 }

@@ -13,8 +13,12 @@ package struct ClusterView: Sendable {
         /// The epoch that it leads, as leader of a quorum.
         package internal(set) var leads: Int64?
         package internal(set) var isUp = false
-        /// Its disk was damaged on purpose: it may refuse to start, but must not forget.
+        /// Its disk was damaged on purpose: it must notice that, or have forgotten nothing.
         package internal(set) var isDamaged = false
+        /// What was durable when it lost its data, until it has healed. Others may still count on that.
+        package internal(set) var owed: HistoryTree.Place?
+        /// How many voters the configuration has that it has adopted last.
+        var knownVoters = 0
     }
 
     package internal(set) var servers: [ServerView]
@@ -27,6 +31,10 @@ package struct ClusterView: Sendable {
     package internal(set) var holds: [SessionID: (until: Int64, client: Int)] = [:]
     package private(set) var lastLeader: Int?
     package private(set) var elections = 0
+    /// The version of ``voters``, and how often they have changed.
+    package private(set) var version: Int64 = 0
+    package private(set) var resizings = 0
+    private(set) var healings = (byLeader: 0, byEntries: 0)
 
     /// What an observation changed, for the invariants.
     struct Step {
@@ -70,7 +78,8 @@ package struct ClusterView: Sendable {
     func isDurableOnQuorum(_ place: HistoryTree.Place) -> Bool {
         var holding = 0
         for server in servers.indices where voters & (1 << UInt64(server)) != 0 {
-            if tree.contains(place, in: servers[server].durable) { holding += 1 }
+            let isOwed = servers[server].owed.map { tree.contains(place, in: $0) } ?? false
+            if isOwed || tree.contains(place, in: servers[server].durable) { holding += 1 }
         }
         return holding * 2 > voters.nonzeroBitCount
     }
@@ -109,6 +118,18 @@ package struct ClusterView: Sendable {
             while !tree.contains(servers[server].durable, in: servers[server].tip) {
                 servers[server].durable = tree.parent(of: servers[server].durable)
             }
+        case .forgot:
+            servers[server].owed = step.before.owed ?? step.before.durable
+            (servers[server].tip, servers[server].durable) = (HistoryTree.root, HistoryTree.root)
+            (servers[server].acceptedEpoch, servers[server].currentEpoch) = (0, 0)
+        case .healed(let byLeader):
+            (servers[server].owed, servers[server].isDamaged) = (nil, false)
+            if byLeader { healings.byLeader += 1 } else { healings.byEntries += 1 }
+        case .adopted(let version, let voters):
+            servers[server].knownVoters = voters.nonzeroBitCount
+            guard version > self.version else { break }
+            if voters != self.voters { resizings += 1 }
+            (self.version, self.voters) = (version, voters)
         case .acceptedEpoch(let epoch): servers[server].acceptedEpoch = epoch
         case .currentEpoch(let epoch): servers[server].currentEpoch = epoch
         case .acknowledged(let zxid): step.place = tree.place(of: zxid)

@@ -29,7 +29,8 @@ struct Invariants: Sendable {
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> Violation? {
         switch step.observation {
         case .logged: first(step, view, &uniqueProposals)
-        case .recovered, .truncated, .durable, .installed: first(step, view, &nothingForgotten)
+        case .recovered, .truncated, .durable, .installed, .forgot, .healed, .adopted:
+            first(step, view, &nothingForgotten)
         case .acceptedEpoch, .currentEpoch: first(step, view, &growingEpochs)
         case .acknowledged: first(step, view, &durableAcknowledgements)
         case .activated:

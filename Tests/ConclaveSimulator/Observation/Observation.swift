@@ -18,8 +18,15 @@ package enum Observation: Sendable, Equatable {
     /// Replaced its history by a snapshot that stands for everything up to this.
     case installed(through: Zxid)
 
+    /// A start has found its data damaged or gone.
+    case forgot
+    /// Takes itself for whole again.
+    case healed(byLeader: Bool)
+
     // Servers: roles.
 
+    /// Has brought a configuration into force. Bit n: server n votes.
+    case adopted(version: Int64, voters: UInt64)
     /// Promised never to follow an older leader; durable.
     case acceptedEpoch(Int64)
     /// Adopted the history of this epoch's leader; durable.

@@ -17,7 +17,9 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
     }
 
     package func plan(seed: UInt64) -> FaultPlan {
-        .drawn(seed: seed, profile: profile, safetyMilliseconds: options(seed).safetyMilliseconds)
+        let options = options(seed)
+        let plan = FaultPlan.drawn(seed: seed, profile: profile, safetyMilliseconds: options.safetyMilliseconds)
+        return options.damagesDisks ? plan.withDamage(seed: seed, safetyMilliseconds: options.safetyMilliseconds) : plan
     }
 
     /// One run.

@@ -26,6 +26,19 @@ import Testing
         #expect(report.idleRuns == 0)
     }
 
+    @Test("no promise is broken while the ensemble grows and shrinks, and disks are lost")
+    func upheaval() {
+        let sweep = ClusterSweep(.everything, servers: .init(), clients: .init()) { seed in
+            var options = SimulationOptions.drawn(seed: seed)
+            options.resize()
+            (options.safetyMilliseconds, options.damagesDisks) = (3_000, true)
+            return options
+        }
+        let report = sweep.run(1...2)
+        #expect(report.failures.map(\.violation) == [])
+        #expect(report.tallies["changes of the ensemble"] == 6 && report.tallies["servers healed by a leader"] != 0)
+    }
+
     @Test("the same seed gives the same trace in two processes")
     func determinism() async throws {
         let sweep = ClusterSweep(.everything, servers: .init(), clients: .init())

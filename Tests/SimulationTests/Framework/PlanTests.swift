@@ -57,6 +57,6 @@ import Testing
         let groups = FaultKind.network + FaultKind.processes + FaultKind.disks + FaultKind.clocks + FaultKind.damage
         #expect(groups.count == FaultKind.allCases.count)
         #expect(Set(groups) == Set(FaultKind.allCases))
-        for profile in FaultProfile.all + [.damage] { #expect(FaultProfile.named(profile.name) == profile) }
+        for profile in FaultProfile.all + [.leaders] { #expect(FaultProfile.named(profile.name) == profile) }
     }
 }

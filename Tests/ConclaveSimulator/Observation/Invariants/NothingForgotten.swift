@@ -23,6 +23,11 @@ struct NothingForgotten: Invariant {
                 return "\(zxid) is durable, but before that \(view.tree[before].zxid) was"
             }
             return nil
+        case .forgot: return step.before.isDamaged ? nil : "a start found damage that nobody has done"
+        case .healed: return lost(step.before.owed ?? before, step, view).map { "has healed without \($0)" }
+        case .adopted:
+            return view.isDurableOnQuorum(view.committedTip)
+                ? nil : "no quorum of the new voters has \(view.lastCommitted)"
         default: return nil
         }
     }

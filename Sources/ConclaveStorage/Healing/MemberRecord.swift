@@ -1,0 +1,101 @@
+import ConclaveCore
+
+/// What Apache's files do not prove about a member of an ensemble: whose they are, that the epoch files are unchanged, and that
+/// nothing is missing between two epochs. It fits into one sector and is overwritten where it is.
+///
+/// ```
+///  0  8 bytes  "CNCLMMBR"
+///  8  int      version, 1
+/// 12  long     server
+/// 20  long     accepted epoch, at least
+/// 28  long     current epoch, at least
+/// 36  long     current epoch, at most
+/// 44  32 times int epoch, long the zxid in front of its first transaction; zeros where there are fewer
+///     int      Adler-32 of the bytes before
+/// ```
+struct MemberRecord: Equatable, Sendable {
+    private static let magic: Int64 = 0x434E_434C_4D4D_4252
+    private static let byteCount = 48 + 12 * EpochJoints.limit
+
+    var server: Int64
+    var accepted: Int64
+    /// More than one number while the file is being replaced.
+    var current: ClosedRange<Int64>
+    var joints = EpochJoints()
+
+    /// Whether the epoch files can be what a server has left.
+    func allows(_ epochs: StoredEpochs) -> Bool {
+        guard epochs.accepted >= accepted, epochs.current >= current.lowerBound else { return false }
+        // A server that does not keep this record may have run here since.
+        return epochs.accepted > accepted || epochs.current <= current.upperBound
+    }
+
+    /// `nil` if there is none, or it is damaged itself: then it proves nothing.
+    static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> MemberRecord? {
+        guard let bytes = try volume.readSmallFile(PathText.join(folder, FileName.member)), bytes.count == byteCount
+        else { return nil }
+        return try? decode(bytes)
+    }
+
+    private static func decode(_ bytes: [UInt8]) throws(DecodingError) -> MemberRecord? {
+        var reader = ByteReader(bytes)
+        guard try reader.readInt64() == magic, try reader.readInt32() == 1 else { return nil }
+        let (server, accepted) = (try reader.readInt64(), try reader.readInt64())
+        let (least, most) = (try reader.readInt64(), try reader.readInt64())
+        var joints = EpochJoints()
+        for _ in 0..<EpochJoints.limit {
+            let (epoch, before) = (UInt32(bitPattern: try reader.readInt32()), Zxid(rawValue: try reader.readInt64()))
+            if epoch > 0 { joints.add(.init(epoch: epoch, before: before)) }
+        }
+        let sum = Adler32.checksum(bytes.span.extracting(0..<reader.offset))
+        guard UInt32(bitPattern: try reader.readInt32()) == sum, least <= most else { return nil }
+        return MemberRecord(server: server, accepted: accepted, current: least...most, joints: joints)
+    }
+
+    func write<D: Disk>(in folder: String, syncs: Bool, _ volume: inout Volume<D>) throws(StorageError) {
+        let file = try volume.openForWriting(PathText.join(folder, FileName.member))
+        defer { volume.close(file) }
+        let bytes = bytes
+        try volume.write(file, bytes.span, at: 0)
+        if syncs { try volume.synchronize(file) }
+    }
+
+    var bytes: [UInt8] {
+        var writer = ByteWriter(capacity: Self.byteCount)
+        writer.writeInt64(Self.magic)
+        writer.writeInt32(1)
+        for number in [server, accepted, current.lowerBound, current.upperBound] { writer.writeInt64(number) }
+        for joint in joints.all {
+            writer.writeInt32(Int32(bitPattern: joint.epoch))
+            writer.writeInt64(joint.before.rawValue)
+        }
+        writer.writeRaw([UInt8](repeating: 0, count: Self.byteCount - 4 - writer.count))
+        writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
+        return writer.bytes
+    }
+}
+
+/// What stands in front of the newest epochs. Zxids do not show it: any transaction may be the last of its epoch.
+struct EpochJoints: Equatable, Sendable {
+    struct Joint: Equatable, Sendable {
+        let epoch: UInt32
+        let before: Zxid
+    }
+
+    static let limit = 32
+    private(set) var all: [Joint] = []
+
+    mutating func add(_ joint: Joint) { all = all.filter { $0.epoch != joint.epoch }.suffix(Self.limit - 1) + [joint] }
+
+    /// `nil` if that is not known.
+    func predecessor(of zxid: Zxid) -> Zxid? {
+        zxid.counter > 1 ? Zxid(rawValue: zxid.rawValue - 1) : all.last { $0.epoch == zxid.epoch }?.before
+    }
+
+    /// Whether something else is known to stand in front of the first transaction of an epoch.
+    func separates(_ last: Zxid, from next: Zxid) -> Bool {
+        guard next.counter == 1, let before = predecessor(of: next) else { return false }
+        // The begin of an epoch stands for everything in front of it.
+        return last.counter == 0 ? last < before : last != before
+    }
+}

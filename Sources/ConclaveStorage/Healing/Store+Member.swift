@@ -1,0 +1,177 @@
+import ConclaveCore
+
+/// The start of a member of an ensemble, which goes on after damage because the others can heal it.
+///
+/// ```
+/// damaged ─ beginHealing ─▶ files set aside ─▶ fetching ─ setCurrentEpoch ─▶ whole
+///    ├───── fill: the holes of its logs, with entries of others ────────────▶ whole
+///    └───── a person accepts the loss: cut in front of the damage ──────────▶ whole
+/// ```
+extension Store {
+    /// What the file `conclave.healing` says.
+    private enum Stage: String {
+        case moving = "moving\n"
+        case fetching = "fetching\n"
+    }
+
+    private var stagePath: String { directory.snapshotPath(FileName.healing) }
+    private var consentPath: String { PathText.join(directory.root, FileName.acceptLoss) }
+
+    /// Takes the place of ``recover(into:)`` and ``loadEpochs()``. After damage the target is as it was.
+    ///
+    /// - Throws: what is no damage: a disk that fails, files in the wrong place.
+    package mutating func recover(member server: Int64, into target: inout some RecoveryTarget) throws(StorageError)
+        -> MemberData
+    {
+        try begin(in: .closed)
+        do throws(StorageError) {
+            try directory.prepare(&volume)
+            let acceptsLoss = try volume.exists(consentPath)
+            let isFounder = try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
+            if try stage() == .moving { try moveAside() }
+            var data = try examine(server, into: &target)
+            if acceptsLoss {
+                if data.soundness != .whole { data = try acceptLoss(server, data, into: &target) }
+                try forgetConsent()
+            }
+            if isFounder || acceptsLoss, data.soundness == .empty { data.soundness = .whole }
+            data.lastResort = "touch " + PathText.quoted(consentPath)
+            return data
+        } catch { throw fail(error) }
+    }
+
+    mutating func examine(_ server: Int64, into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
+        var data = MemberData()
+        let untouched = target
+        (member, newestSnapshot, unreadable) = (nil, nil, nil)
+        do throws(StorageError) {
+            try readMember(server)
+            data.recovered = try load(into: &target)
+            data.epochs = try readEpochs()
+        } catch {
+            guard error.isDamage else { throw error }
+            if let unreadable { throw unreadable }
+            letGo()
+            (target, data, state, verified) = (untouched, MemberData(), .damaged(server: server), [])
+            data.soundness = .damaged(error, holes: try findHoles())
+            return data
+        }
+        let current = data.epochs.current
+        let record = MemberRecord(
+            server: server, accepted: data.epochs.accepted, current: current...current, joints: joints)
+        for folder in directory.folders { try volume.publish(record.bytes, as: FileName.member, in: folder) }
+        member = record
+        isHealing = try stage() != nil
+        if isHealing {
+            data.soundness = .fetching
+        } else if data.recovered.isBlank {
+            data.soundness = .blank
+        } else if data.epochs.accepted == 0, lastZxid == .zero {
+            data.soundness = .empty
+        }
+        return data
+    }
+
+    var joints: EpochJoints { member?.joints ?? EpochJoints() }
+
+    /// Compares the record with the files, before anything is made anew that is missing.
+    private mutating func readMember(_ server: Int64) throws(StorageError) {
+        for folder in directory.folders.reversed() {
+            member = try MemberRecord.read(in: folder, &volume)
+            guard let owner = member?.server, owner != server else { continue }
+            throw StorageError(
+                .corrupt, file: folder, "these are the files of server \(owner), and this is server \(server)")
+        }
+        guard let member else { return }
+        if try !volume.exists(directory.confirmedPath), try directory.logFiles(&volume).isEmpty {
+            throw StorageError(.missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them")
+        }
+        let found = StoredEpochs(
+            accepted: try readEpoch(FileName.acceptedEpoch) ?? -1, current: try readEpoch(FileName.currentEpoch) ?? -1)
+        guard member.allows(found) else {
+            throw StorageError(
+                .epochs, file: directory.snapshots,
+                "\(FileName.acceptedEpoch) and \(FileName.currentEpoch) held \(member.accepted) and "
+                    + "\(member.current.lowerBound); one of them is changed or gone")
+        }
+    }
+
+    /// Keeps the record up to date, if there is one.
+    mutating func record(syncs: Bool, _ change: (inout MemberRecord) -> Void) throws(StorageError) {
+        guard var record = member else { return }
+        change(&record)
+        try record.write(in: directory.snapshots, syncs: syncs, &volume)
+        member = record
+    }
+
+    // MARK: Healing
+
+    /// A leader is about to send what is lost. No start takes this server for whole before ``setCurrentEpoch(_:)``.
+    ///
+    /// - Returns: the folders into which damaged files have been moved.
+    package mutating func beginHealing() throws(StorageError) -> [String] {
+        try begin(in: nil)
+        do throws(StorageError) {
+            guard case .damaged(let server) = state else {
+                if !isHealing { try write(.fetching) }
+                isHealing = true
+                return []
+            }
+            try clearAside()
+            try write(.moving)
+            try moveAside()
+            var nothing = NoTarget()
+            if case .damaged(let error, _) = try examine(server, into: &nothing).soundness { throw error }
+            return directory.folders.map(DataDirectory.aside)
+        } catch { throw fail(error) }
+    }
+
+    mutating func endHealing() throws(StorageError) {
+        isHealing = false
+        guard try volume.exists(stagePath) else { return }
+        try volume.remove(stagePath)
+        try volume.synchronizeDirectory(directory.snapshots)
+    }
+
+    /// A person's consent holds for one loss.
+    mutating func forgetConsent() throws(StorageError) {
+        guard try volume.exists(consentPath) else { return }
+        try volume.remove(consentPath)
+        try volume.synchronizeDirectory(directory.root)
+    }
+
+    private mutating func stage() throws(StorageError) -> Stage? {
+        try volume.readSmallFile(stagePath).map { Stage(rawValue: String(decoding: $0, as: UTF8.self)) ?? .moving }
+    }
+
+    private mutating func write(_ stage: Stage) throws(StorageError) {
+        try volume.publish(Array(stage.rawValue.utf8), as: FileName.healing, in: directory.snapshots)
+    }
+
+    /// Only the files of the latest damage are kept.
+    private mutating func clearAside() throws(StorageError) {
+        for folder in directory.folders.map(DataDirectory.aside) where try volume.exists(folder) {
+            for name in try volume.list(folder) where FileName.isOfStore(name) {
+                try volume.remove(PathText.join(folder, name))
+            }
+            try volume.synchronizeDirectory(folder)
+        }
+    }
+
+    private mutating func moveAside() throws(StorageError) {
+        try moveAside(FileName.isOfStore)
+        try write(.fetching)
+    }
+
+    mutating func moveAside(_ isMeant: (String) -> Bool) throws(StorageError) {
+        for folder in directory.folders {
+            let aside = DataDirectory.aside(folder)
+            try volume.createDurableDirectory(aside)
+            for name in try volume.list(folder) where isMeant(name) {
+                try volume.rename(PathText.join(folder, name), to: PathText.join(aside, name))
+            }
+            try volume.synchronizeDirectory(aside)
+            try volume.synchronizeDirectory(folder)
+        }
+    }
+}

@@ -1,0 +1,84 @@
+import ConclaveCore
+
+/// Going on without what is lost, because a person has said so. Nothing is deleted: what goes is set aside.
+extension Store {
+    mutating func acceptLoss(_ server: Int64, _ found: MemberData, into target: inout some RecoveryTarget)
+        throws(StorageError) -> MemberData
+    {
+        var data = found
+        if found.soundness.isDamaged { try cutBeforeDamage() }
+        try endHealing()
+        if found.recovered.isBlank {
+            letGo()
+            if try directory.snapshotFiles(&volume).isEmpty { try publishEmptySnapshot() }
+            data = try examine(server, into: &target)
+            if case .damaged(let error, _) = data.soundness { throw error }
+        }
+        data.soundness = .whole
+        data.recovered.warnings.append(
+            "\(FileName.acceptLoss) was found: this server votes with a history that ends at \(lastZxid)")
+        return data
+    }
+
+    private mutating func cutBeforeDamage() throws(StorageError) {
+        let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
+        let (base, end) = try wholeBeginning(snapshots, logs)
+        // No epoch may come again of which anything here tells.
+        var accepted = (snapshots.map(\.zxid) + logs + [end]).map { Int64($0.epoch) }.max() ?? 0
+        accepted = max(accepted, member?.accepted ?? 0, (try? readEpoch(FileName.acceptedEpoch)) ?? 0)
+        try writeEpoch(accepted, FileName.acceptedEpoch)
+        try writeEpoch(Int64(end.epoch), FileName.currentEpoch)
+        // Logs whose transactions are all in the snapshot go too: the damage may be in them.
+        let keepsLogs = base.map { end > $0.zxid } ?? false
+        try moveAside { name in
+            if let log = FileName.logZxid(name) { return !keepsLogs || log > end }
+            if let snapshot = FileName.snapshot(name) { return base.map { snapshot.zxid > $0.zxid } ?? true }
+            return false
+        }
+        if keepsLogs, let last = logs.last(where: { $0 <= end }) { try cut(last, behind: end) }
+        try moveAside { $0 == FileName.confirmed || $0 == FileName.member }
+    }
+
+    /// The newest snapshot that is whole, and how far the logs go on from it.
+    private mutating func wholeBeginning(_ snapshots: [SnapshotName], _ logs: [Zxid]) throws(StorageError)
+        -> (base: SnapshotName?, end: Zxid)
+    {
+        var (nothing, recovered) = (NoTarget(), Recovered())
+        let base = try? loadSnapshot(snapshots, into: &nothing, &recovered)
+        if let unreadable { throw unreadable }
+        guard let base else { return (nil, .zero) }
+        var replay = LogReplay<D>(directory, files: logs, base: base.zxid, limit: options.maximumEntryBytes)
+        replay.joints = joints
+        do throws(StorageError) {
+            try replay.run(confirmed: nil, &volume) { _ in }
+        } catch {
+            guard error.isDamage else { throw error }
+        }
+        return (base, replay.end)
+    }
+
+    /// Copies a log aside, and ends it with a transaction.
+    private mutating func cut(_ name: Zxid, behind end: Zxid) throws(StorageError) {
+        let (path, aside) = (directory.logPath(name), DataDirectory.aside(directory.logs))
+        let file = try volume.openForWriting(path)
+        defer { volume.close(file) }
+        var reader = try LogFileReader(file, path: path, limit: options.maximumEntryBytes, &volume)
+        while let zxid = try reader.skip(through: end, &volume), zxid < end {}
+        var window = reader.window
+        let size = try window.endOfNonZero(in: reader.offset..<window.size, &volume)
+        guard size > reader.offset else { return }
+        let copyPath = PathText.join(aside, FileName.log(name))
+        if try volume.exists(copyPath) { try volume.remove(copyPath) }
+        let copy = try volume.create(copyPath)
+        defer { volume.close(copy) }
+        for offset in stride(from: 0, to: size, by: FileWindow<D>.pieceBytes) {
+            let count = min(Int(size - offset), FileWindow<D>.pieceBytes)
+            guard let piece = try window.load(offset, count, &volume) else { break }
+            try volume.write(copy, window.buffer.span.extracting(piece), at: offset)
+        }
+        try volume.synchronize(copy)
+        try volume.synchronizeDirectory(aside)
+        try volume.truncate(file, to: reader.offset)
+        try volume.synchronize(file)
+    }
+}

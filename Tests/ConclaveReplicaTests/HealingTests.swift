@@ -1,0 +1,136 @@
+import ConclaveCore
+import ConclaveReplica
+import ConclaveSimulator
+import Testing
+
+/// Servers whose disks have lost something.
+struct HealingTests {
+    enum Loss: CaseIterable {
+        case flippedBit, shortLog, missingLog, missingSnapshot, logDisk, lowerEpoch, higherEpoch, foreignDisk, emptyDisk
+
+        func strike(_ disk: inout SimulatedDisk, other: SimulatedDisk) throws {
+            let (folder, log) = (SimulatedDisk.folder, SimulatedDisk.firstLog)
+            switch self {
+            case .flippedBit: disk.flipBit(try #require(disk.entries().last).lowerBound * 8 + 400, in: log)
+            case .shortLog: disk.cut(log, to: try disk.entries()[3].lowerBound)
+            case .missingLog: disk.lose(log)
+            case .missingSnapshot: disk.lose(folder + "snapshot.0")
+            case .logDisk: for path in [log, folder + "conclave.confirmed"] { disk.lose(path) }
+            case .lowerEpoch: disk.flipBit(0, in: folder + "currentEpoch")
+            case .higherEpoch: disk.flipBit(1, in: folder + "currentEpoch")
+            case .foreignDisk: disk = other
+            case .emptyDisk: disk = SimulatedDisk()
+            }
+        }
+    }
+
+    @Test("It makes no quorum with a server that is behind, and heals when the third is back", arguments: Loss.allCases)
+    func forgetsNothing(_ loss: Loss) throws {
+        var ring = try ReplicaRing.written()
+        let leader = try #require(ring.leader)
+        let others = ring.ids.filter { $0 != leader }
+        let (behind, victim) = (others[0], others[1])
+        ring.cut(behind)
+        try ring.write(5...6)
+        ring.cut(leader)
+        let other = ring.disk(behind)
+        try ring.crash(victim) { try loss.strike(&$0, other: other) }
+        ring.heal(behind)
+        ring.advance(milliseconds: 40_000)
+        #expect(ring.serving.isEmpty)
+        #expect(ring.hasSaid(victim, "touch '/data/conclave.accept-loss'"))
+
+        ring.heal()
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(1...6))
+        #expect(try ring.files(victim, beginning: "conclave.healing").isEmpty)
+        // It counts again, also after a restart.
+        ring.cut(leader)
+        try ring.crash(victim)
+        ring.advance(milliseconds: 10_000)
+        #expect(ring.serving == others)
+    }
+
+    @Test("Damaged files are kept as they were")
+    func setsAside() throws {
+        var ring = try ReplicaRing.written()
+        var damaged: [UInt8]?
+        try ring.crash(1) {
+            try $0.spoil(node: 2)
+            damaged = $0.contents(of: SimulatedDisk.firstLog)
+        }
+        ring.advance(milliseconds: 2_000)
+        #expect(ring.allServe(1...4))
+        #expect(ring.disk(1).contents(of: SimulatedDisk.folder + "conclave.damaged/log.100000001") == damaged)
+        #expect(ring.hasSaid(1, "log.100000001 at byte") && !ring.hasSaid(1, "Restore"))
+    }
+
+    @Test("Two empty disks begin no new ensemble beside the third, until a person says so")
+    func twoEmpty() throws {
+        var ring = try ReplicaRing.written()
+        try ring.restart { id, disk in if id != 1 { disk = SimulatedDisk() } }
+        ring.advance(milliseconds: 40_000)
+        #expect(ring.serving.isEmpty)
+        try ring.crash(2) { $0.put([], at: "/data/conclave.accept-loss") }
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(1...4))
+        #expect(ring.disk(2).contents(of: "/data/conclave.accept-loss") == nil)
+    }
+
+    @Test("With a person's consent servers go on with what stands in front of the damage")
+    func acceptsLoss() throws {
+        var ring = try ReplicaRing.written()
+        try ring.restart { id, disk in
+            try disk.spoil(node: 3)
+            if id != 3 { disk.put([], at: "/data/conclave.accept-loss") }
+        }
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(1...2) && !ring.shows(4, at: 3))
+        #expect(ring.nodes.allSatisfy { $0.currentEpoch > 1 })
+        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001").count == 5)
+    }
+
+    @Test("While a voter is unheard, one that has forgotten its promises waits until nobody can count on them")
+    func forgottenPromise() throws {
+        var ring = try ReplicaRing.written(5)
+        let others = ring.ids.filter { $0 != ring.leader }
+        ring.cut(others[0])
+        try ring.crash(others[1]) { $0 = SimulatedDisk() }
+        ring.advance(milliseconds: 21_000)
+        #expect(!ring.role(others[1]).hasQuorum)
+        ring.advance(milliseconds: 2_000)
+        #expect(ring.role(others[1]) == .follower)
+    }
+
+    @Test("A server without its data answers no reads in read-only mode")
+    func noReads() throws {
+        var ring = try ReplicaRing(3, apart: false, configure: { $0.readOnlyMode = true })
+        ring.advance(milliseconds: 1_000)
+        try ring.write(1...4)
+        for id in ring.ids { ring.cut(id) }
+        try ring.crash(1) { try $0.spoil(node: 1) }
+        ring.advance(milliseconds: 20_000)
+        #expect(ring.role(1) == .none && ring.role(2) == .readOnly)
+    }
+
+    @Test("After an epoch in which nothing was written, a new leader can send a snapshot to the follower that it needs")
+    func emptyEpoch() throws {
+        var ring = try ReplicaRing(3, apart: false, ensemble: { $0.forceSnapshotSync = $0.myID == 2 })
+        ring.advance(milliseconds: 1_000)
+        try ring.write(1...4)
+        try ring.restart { _, _ in }
+        ring.advance(milliseconds: 1_000)
+        try #require(ring.leader == 3)
+        ring.cut(3)
+        ring.advance(milliseconds: 1_000)
+        #expect(ring.serving == [1, 2] && ring.shows(4, at: 1))
+    }
+
+    @Test("Of two voters, an empty one gets its data from the other")
+    func pair() throws {
+        var ring = try ReplicaRing.written(2)
+        try ring.crash(2) { $0 = SimulatedDisk() }
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(1...4))
+    }
+}

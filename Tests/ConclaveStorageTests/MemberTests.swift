@@ -1,0 +1,131 @@
+import ConclaveCore
+import ConclaveSimulator
+import ConclaveStorage
+import ConclaveWire
+import TestLanes
+import Testing
+
+/// The files of a member of an ensemble.
+@Suite(.aside) struct MemberTests {
+    private static let zxids = [1, 2, 4].flatMap { epoch in (1...3).map { Zxid(epoch: epoch, counter: $0) } }
+    private static let epochs = StoredEpochs(accepted: 5, current: 4)
+
+    private struct Started {
+        var store: Store<SimulatedDisk>
+        var target = ModelTarget()
+        var found = MemberData()
+
+        init(_ disk: SimulatedDisk) throws {
+            store = History.store(disk)
+            found = try store.recover(member: 1, into: &target)
+        }
+
+        var hasEverything: Bool { found.soundness == .whole && target.zxids == zxids }
+    }
+
+    /// Three epochs with a log each, and a promise to a later one.
+    private func disk() throws -> SimulatedDisk {
+        var store = try Started(SimulatedDisk()).store
+        for epoch: Int64 in [1, 2, 4] {
+            try store.setAcceptedEpoch(epoch)
+            try store.setCurrentEpoch(epoch)
+            _ = try store.append(History.batch((epoch << 32 + 1)...(epoch << 32 + 3)))
+            try store.rollLog()
+        }
+        try store.setAcceptedEpoch(5)
+        try store.close()
+        return store.disk.afterCleanEnd()
+    }
+
+    @Test("A flipped bit anywhere is noticed or harmless, and one in a log is mended from another server's entries")
+    func flippedBits() throws {
+        let whole = try disk()
+        var donor = try Started(whole).store
+        for path in whole.paths {
+            let bytes = try #require(whole.contents(of: path))
+            for bit in stride(from: 0, to: bytes.count * 8, by: bytes.count < 8 ? 1 : 27) {
+                var disk = whole
+                disk.flipBit(bit, in: path)
+                var started = try Started(disk)
+                if case .damaged(_, let holes) = started.found.soundness {
+                    guard path.contains("log.") else { continue }
+                    let entries = try donor.entries(holes.flatMap(\.zxids)).map { ($0.zxid, $0.bytes) }
+                    started.found = try started.store.fill(
+                        holes, with: Dictionary(uniqueKeysWithValues: entries), into: &started.target)
+                    #expect(started.store.disk.contents(of: path) == bytes)
+                }
+                #expect(started.hasEverything, "bit \(bit) of \(path)")
+                #expect(started.found.epochs.current == 4 && started.found.epochs.accepted >= 5)
+            }
+        }
+    }
+
+    @Test("The missing end of an epoch is noticed at the start, and is not sent to others")
+    func betweenEpochs() throws {
+        let log = History.log(2 << 32 + 1)
+        var running = try Started(disk()).store
+        #expect(try running.history(after: Self.zxids[0], through: Self.zxids[8], limitBytes: .max)?.count == 9)
+        var short = running.disk
+        short.cut(log, to: 150)
+        running.disk.lose(log)
+        #expect(try running.history(after: Self.zxids[0], through: Self.zxids[8], limitBytes: .max) == nil)
+        for disk in [short, running.disk] { #expect(try Started(disk).found.soundness.isDamaged) }
+    }
+
+    @Test("Entries that do not fit their hole are not written")
+    func misfit() throws {
+        var disk = try disk()
+        disk.flipBit(400, in: History.log(2 << 32 + 1))
+        var started = try Started(disk)
+        guard case .damaged(_, let holes) = started.found.soundness else { return #expect(Bool(false)) }
+        let entry = History.batch((2 << 32 + 1)...(2 << 32 + 1), data: [1]).bytes
+        #expect(try started.store.fill(holes, with: [Self.zxids[3]: entry], into: &started.target).soundness.isDamaged)
+        for path in disk.paths { #expect(started.store.disk.contents(of: path) == disk.contents(of: path)) }
+    }
+
+    @Test("Files without the record open, and so do those on which a server without it has gone on")
+    func otherServers() throws {
+        var disk = try disk()
+        var (plain, _, _) = try History.recover(disk)
+        try plain.setAcceptedEpoch(9)
+        try plain.setCurrentEpoch(9)
+        #expect(try Started(plain.disk).hasEverything)
+        disk.lose(History.versionFolder + "/" + FileName.member)
+        #expect(try Started(disk).hasEverything)
+        #expect(try Started(disk).found.epochs == Self.epochs)
+    }
+
+    @Test(
+        "No crash while files are set aside makes a server whole, nor undoes a person's consent",
+        arguments: [false, true])
+    func crashes(hasConsent: Bool) throws {
+        var disk = try disk()
+        disk.flipBit(1_500, in: History.log(2 << 32 + 1))
+        if hasConsent { disk.put([], at: History.folder + "/" + FileName.acceptLoss) }
+        disk.capturesCrashes = true
+        var store = try Started(disk).store
+        if !hasConsent { _ = try store.beginHealing() }
+        #expect(store.disk.captures.count > 20)
+        for (index, moment) in store.disk.captures.enumerated() {
+            for survival in Survival.allCases {
+                let next = try Started(moment.afterCrash(survival, seed: UInt64(index)))
+                if hasConsent {
+                    #expect(next.found.soundness == .whole && next.target.zxids == Array(Self.zxids.prefix(4)))
+                    #expect(next.found.epochs.accepted == 5)
+                } else {
+                    #expect(next.found.soundness.isDamaged || next.found.soundness == .fetching)
+                }
+            }
+        }
+    }
+
+    @Test("A disk that cannot be read is not taken for a damaged one")
+    func failingDisk() throws {
+        let whole = try disk()
+        for read in 0..<(try Started(whole).store.disk.readCount) {
+            var disk = whole
+            disk.readFailures = [read: .other(errno: 5)]
+            #expect(storageError { _ = try Started(disk) }?.code == .disk)
+        }
+    }
+}

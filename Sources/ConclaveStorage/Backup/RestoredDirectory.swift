@@ -1,0 +1,95 @@
+import ConclaveCore
+import ConclaveWire
+
+/// A state that can be written as a snapshot. A copy starts where the original stands.
+package protocol SnapshotBody {
+    var digest: SnapshotDigest { get }
+    /// The next encoded sessions, access control lists or nodes; `nil` after the last.
+    mutating func nextSlice() -> [UInt8]?
+}
+
+extension Volume {
+    /// Writes a snapshot under any name, synced and read back.
+    /// - Returns: about how many bytes it has.
+    mutating func write(_ body: some SnapshotBody, to path: String) throws(StorageError) -> Int64 {
+        var body = body
+        let folder = PathText.parent(of: path)
+        var writer = try SnapshotWriter(body.digest.zxid, in: DataDirectory(flat: folder), &self)
+        var bytes: Int64 = 0
+        do throws(StorageError) {
+            while let slice = body.nextSlice() {
+                try writer.write(slice.span, &self)
+                bytes += Int64(slice.count)
+            }
+            try writer.seal(digest: body.digest, &self)
+        } catch {
+            try writer.abandon(&self)
+            throw error
+        }
+        let name = SnapshotName(name: FileName.snapshot(writer.zxid), zxid: writer.zxid, compression: .none)
+        _ = try SnapshotReader.verify(name, path: writer.temporaryPath, limit: Limits.entry.value, &self)
+        try rename(writer.temporaryPath, to: path)
+        try synchronizeDirectory(folder)
+        return bytes
+    }
+}
+
+extension DataDirectory {
+    fileprivate init(flat folder: String) { (root, snapshots, logs, logRoot) = (folder, folder, folder, folder) }
+}
+
+/// The data directory of a server that a restore makes. It is written beside `version-2` and then renamed: a server finds all
+/// of it or nothing.
+package struct RestoredDirectory: Sendable {
+    package let path: String
+    /// `nil` for a server that stands alone.
+    package let serverID: Int64?
+
+    package init(_ path: String, serverID: Int64?) {
+        self.path = path
+        self.serverID = serverID
+    }
+
+    private var folder: String { PathText.join(path, FileName.versionDirectory) }
+    private var staging: String { PathText.join(path, "restoring") }
+
+    /// - Throws: `.layout` if it holds data, or belongs to another server.
+    package func checkIsFree(on disk: some Disk) throws(StorageError) {
+        var volume = Volume(disk: disk)
+        if try volume.exists(folder), let name = try volume.list(folder).last {
+            throw StorageError(
+                .layout, file: folder, "holds data (\(name)), which a restore never overwrites; move the folder aside")
+        }
+        guard let serverID else { return }
+        var store = Store(disk: disk, dataDirectory: path, logDirectory: path)
+        if let found = try store.serverID(), found != serverID {
+            throw StorageError(.layout, file: path, "belongs to server \(found), not to server \(serverID)")
+        }
+    }
+
+    /// Makes the directory.
+    package func create(on disk: some Disk) throws(StorageError) {
+        var volume = Volume(disk: disk)
+        try volume.createDurableDirectory(path)
+    }
+
+    /// Writes everything, in place of what an interrupted restore has left.
+    package func stage(_ body: some SnapshotBody, on disk: some Disk) throws(StorageError) {
+        var volume = Volume(disk: disk)
+        try volume.createDurableDirectory(staging)
+        for name in try volume.list(staging) { try volume.remove(PathText.join(staging, name)) }
+        let zxid = body.digest.zxid
+        _ = try volume.write(body, to: PathText.join(staging, FileName.snapshot(zxid)))
+        guard let serverID else { return }
+        for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
+            try volume.publish(Array("\(zxid.epoch)".utf8), as: name, in: staging)
+        }
+        try volume.publish(Array("\(serverID)\n".utf8), as: FileName.serverID, in: path)
+    }
+
+    package func publish(on disk: some Disk) throws(StorageError) {
+        var volume = Volume(disk: disk)
+        try volume.rename(staging, to: folder)
+        try volume.synchronizeDirectory(path)
+    }
+}

@@ -1,0 +1,217 @@
+import ConclaveCore
+import ConclaveStorage
+import ConclaveTree
+import ConclaveWire
+
+/// Brings a backup up to date with the files of a server, round by round.
+///
+/// It applies every transaction to a tree of its own. That checks the digests, and gives snapshots that are exact, which those of
+/// Apache's server are not.
+///
+/// The log of a member of an ensemble may end with proposals that are cut off later. They are copied, and count as committed
+/// when a transaction of a later epoch follows them, or when a client has seen them (``Witness``).
+package struct BackupCopier<D: Disk> {
+    /// What a client has learnt from the ensemble, after a sync.
+    package struct Witness: Sendable {
+        /// Has written a transaction. Only if the logs show it is this the ensemble that they belong to.
+        let session: SessionID
+        let committed: Zxid
+
+        package init(session: SessionID, committed: Zxid) {
+            self.session = session
+            self.committed = committed
+        }
+    }
+
+    package var source: BackupSource<D>
+    package internal(set) var folder: BackupFolder<D>
+    /// What is durable.
+    package private(set) var published: BackupCatalog
+    package var checksDigests = true
+    /// A new part begins when the log is longer than this and than twice its snapshot.
+    package var partBytes: Int64 = 64 << 20
+    /// Older parts are removed; `nil` keeps all.
+    package var keepMilliseconds: Int64?
+    /// Whether the last round has copied everything that was committed when it began.
+    package private(set) var isCurrent = false
+
+    var catalog: BackupCatalog
+    /// At the end of the catalog's last part; `nil` if it has to be read.
+    var state: ReplayedState?
+    var progress = BackupProgress()
+    var witness: Witness?
+    var provenSession: SessionID?
+    /// The snapshot at the begin of an epoch that was read last.
+    var epochSnapshot: (zxid: Zxid, digest: Int64)?
+    private var unwritten = ByteWriter()
+    private var told = BackupProgress()
+    /// The newest transaction of the backup that the server was last seen to have.
+    private var reached = Zxid.zero
+    private var hasNotedTime = false
+
+    private static var writeBytes: Int { 4 << 20 }
+    /// How often a server without writes costs a new catalog.
+    private static var quietMilliseconds: Int64 { 1_000 }
+
+    /// - Parameter folder: has a catalog, and nobody else writes it.
+    package init(from source: BackupSource<D>, to folder: BackupFolder<D>) throws(StorageError) {
+        var folder = folder
+        let catalog = try folder.catalog()
+        try folder.sweep(keeping: catalog)
+        (self.source, self.folder, self.catalog, published) = (source, folder, catalog, catalog)
+    }
+
+    /// What has become durable since the last call, also in rounds that threw.
+    package mutating func takeProgress() -> BackupProgress {
+        defer { told = BackupProgress() }
+        return told
+    }
+
+    /// Copies what is new. After an error the backup is whole, and another round may follow.
+    ///
+    /// - Parameter now: taken before the witness was asked.
+    package mutating func copy(
+        now: WallTime, witness: Witness? = nil, isCancelled: () -> Bool = { false }
+    ) throws(StorageError) {
+        (self.witness, isCurrent) = (witness, false)
+        defer { source.close() }
+        do throws(StorageError) {
+            if state == nil { try load() }
+            try source.open()
+            if catalog.parts.isEmpty { try begin(after: nil, because: nil, now: now) }
+            while let (end, obstacle) = try follow(isCancelled) {
+                try confirm()
+                try publish()
+                state = nil
+                if try !rewind(from: end, now: now) { try begin(after: end, because: obstacle, now: now) }
+            }
+            try confirm()
+            if !isCancelled() { noteTime(now) }
+            if let keepMilliseconds { catalog.forget(before: now.milliseconds - keepMilliseconds) }
+            try publish()
+        } catch {
+            (state, unwritten, progress, isCurrent) = (nil, ByteWriter(), BackupProgress(), false)
+            throw error
+        }
+    }
+
+    private mutating func load() throws(StorageError) {
+        catalog = try folder.catalog()
+        published = catalog
+        guard let part = catalog.parts.last else { return }
+        state = try ReplayedState(part, in: &folder, checksDigests: checksDigests)
+        try state?.replay(part, in: &folder)
+    }
+
+    /// Appends transactions for as long as they follow each other.
+    /// - Returns: where and why they do not; `nil` at the end of the server's history.
+    private mutating func follow(_ isCancelled: () -> Bool) throws(StorageError) -> (Zxid, StorageError)? {
+        guard var state = state.take() else { preconditionFailure("a backup with parts has a state") }
+        defer { self.state = state }
+        let found = try source.seek(state.zxid)
+        if let found, state.contradicts(found) { throw foreign("its transaction \(state.zxid) is another one") }
+        reached = found?.header.zxid ?? .zero
+        while let next = try source.next(after: state.zxid) {
+            let end = state.zxid
+            guard try follows(next, state) else { return (end, missing(after: end)) }
+            do { try state.apply(next, from: source.path) } catch { return (end, error) }
+            // A leader proposes nothing before a quorum has its history.
+            if next.header.zxid.epoch > end.epoch { catalog.confirm(end) }
+            try append(next, leadingTo: state)
+            reached = state.zxid
+            if isCancelled() { return nil }
+        }
+        let end = state.zxid
+        for name in source.snapshots where name.zxid > end && !isSame(name, as: state) {
+            return (end, missing(after: end))
+        }
+        reached = max(reached, source.snapshots.last?.zxid ?? .zero)
+        if source.synced ?? .zero > max(reached, end) || source.damage != nil { return (end, missing(after: end)) }
+        guard reached >= end else {
+            throw StorageError(
+                .missing, file: source.path,
+                "the history here ends with \(reached), the backup with \(end): this server lags, or is of another ensemble"
+            )
+        }
+        return nil
+    }
+
+    private mutating func append(_ transaction: Transaction, leadingTo state: ReplayedState) throws(StorageError) {
+        let (header, last) = (transaction.header, catalog.parts.count - 1)
+        LogFormat.writeEntry(transaction, into: &unwritten)
+        catalog.parts[last].end = header.zxid
+        catalog.parts[last].untilMilliseconds = max(catalog.parts[last].untilMilliseconds, header.timeMilliseconds)
+        progress.transactions += 1
+        if header.session == witness?.session { provenSession = header.session }
+        let part = catalog.parts[last]
+        if part.logBytes + Int64(unwritten.count) > max(partBytes, 2 * part.snapshotBytes) {
+            try publish()
+            try addPart(state, since: part.untilMilliseconds)
+        } else if unwritten.count >= Self.writeBytes {
+            try publish()
+        }
+    }
+
+    mutating func addPart(_ state: ReplayedState, since: Int64) throws(StorageError) {
+        // Not the number of a part that is being dropped: the published catalog names its files.
+        var part = BackupPart(
+            number: (published.parts.last?.number ?? 0) + 1, start: state.zxid, sinceMilliseconds: since)
+        try folder.create(&part, from: TreeSnapshot(state.tree))
+        catalog.parts.append(part)
+        progress.snapshots += 1
+        try publish()
+    }
+
+    private mutating func confirm() throws(StorageError) {
+        guard let part = catalog.parts.last else { return }
+        if source.standsAlone {
+            // A server that was restored cannot speak for the ensemble before it.
+            guard reached >= part.end else { return }
+            if part.committed < part.end { try source.makeDurable(through: part.end) }
+            catalog.confirm(part.end)
+        } else if let witness {
+            if state?.tree.sessions[witness.session] != nil { provenSession = witness.session }
+            if provenSession == witness.session { catalog.confirm(witness.committed) }
+        }
+    }
+
+    /// A time after the last transaction can be restored only if it is known that nothing happened until then.
+    private mutating func noteTime(_ now: WallTime) {
+        guard let part = catalog.parts.last else { return }
+        isCurrent =
+            source.standsAlone || witness.map { $0.session == provenSession && $0.committed <= part.end } == true
+        guard isCurrent, now.milliseconds - (hasNotedTime ? Self.quietMilliseconds : 0) > part.untilMilliseconds else {
+            return
+        }
+        catalog.parts[catalog.parts.count - 1].untilMilliseconds = now.milliseconds
+        hasNotedTime = true
+    }
+
+    private mutating func publish() throws(StorageError) {
+        if unwritten.count > 0 {
+            try folder.append(unwritten.bytes, to: &catalog.parts[catalog.parts.count - 1])
+            unwritten.truncate(to: 0)
+        }
+        guard catalog != published else { return }
+        try folder.publish(catalog)
+        let hasOtherParts = catalog.parts.map(\.number) != published.parts.map(\.number)
+        published = catalog
+        told.transactions += progress.transactions
+        told.snapshots += progress.snapshots
+        told.gaps += progress.gaps
+        told.cuts += progress.cuts
+        told.damage += progress.damage
+        progress = BackupProgress()
+        if hasOtherParts { try folder.sweep(keeping: catalog) }
+    }
+
+    func missing(after end: Zxid) -> StorageError {
+        source.damage ?? StorageError(.gap, file: source.path, "the transactions behind \(end) are missing")
+    }
+
+    func foreign(_ reason: String) -> StorageError {
+        StorageError(
+            .layout, file: source.path,
+            "this is not the history in \(folder.path): \(reason); it needs a backup of its own")
+    }
+}

@@ -1,0 +1,97 @@
+import ConclaveCore
+import ConclaveStorage
+import ConclaveTree
+
+/// Turns a past state into one that servers can go on with. Every change is a transaction with the new zxid, so digest and
+/// quotas stay right.
+///
+/// Versions of nodes stay as they were: queues count deliveries with them, and agreements their steps.
+struct Renewal {
+    private var tree: DataTree
+    private var report: RestoreReport
+
+    init(_ tree: DataTree, _ report: RestoreReport) {
+        self.tree = tree
+        self.report = report
+    }
+
+    /// A session that came back would hold locks which others have had since.
+    mutating func endSessions() {
+        (report.endedSessions, report.removedEphemerals) = (tree.sessions.count, tree.ephemeralCount)
+        for session in Set(tree.sessions.keys).union(tree.sessionsWithEphemerals).sorted() {
+            apply(.closeSession(paths: nil), as: session)
+        }
+    }
+
+    mutating func moveOn(_ numbers: GivenNumbers, idPaths: [NodePath]) {
+        let margin = report.record.margin
+        for (path, highest) in numbers.counters.sorted(by: { $0.key < $1.key }) {
+            guard tree.find(path) != nil || numbers.latecomers[path] != nil else { continue }
+            guard sequence(first: path, next: \.parent).contains(where: idPaths.contains) else {
+                report.otherCounters.append(path)
+                continue
+            }
+            guard add(path, isCounter: true, numbers), let node = tree.find(path) else { continue }
+            var writer = ByteWriter()
+            writer.writeInt64(highest + margin * RestoreOrder.blockFactor)
+            apply(.setData(path: path, data: writer.bytes, version: tree.stat(of: node).version &+ 1))
+            report.raisedCounters.append(path)
+        }
+        for path in numbers.numbering.sorted() where numbers.latecomers[path]?.isContainer == false && !isBuiltIn(path)
+        {
+            _ = add(path, isCounter: false, numbers)
+        }
+        for (path, highest) in numbers.sequences.sorted(by: { $0.key < $1.key })
+        where tree.find(path) != nil && !isBuiltIn(path) {
+            let next = Int32(clamping: Int64(highest) + margin)
+            if next == .max { report.exhausted.append(path) }
+            // Only a create moves the counter.
+            var child = path.appending("restore".utf8)
+            while tree.find(child) != nil { child = NodePath(utf8: child.utf8 + "-".utf8) }
+            create(child, form: .create, acl: .open, parentChildCreates: next)
+            apply(.delete(path: child))
+        }
+    }
+
+    mutating func finish() -> (TreeSnapshot, RestoreReport) {
+        // Clients must not be led to the old servers. The new ones fill it from their own files.
+        tree.installConfiguration([], version: .zero, timeMilliseconds: report.timeMilliseconds)
+        tree.beginEpoch(at: report.zxid)
+        report.nodes = tree.nodeCount
+        return (TreeSnapshot(tree), report)
+    }
+
+    private func isBuiltIn(_ path: NodePath) -> Bool { sequence(first: path, next: \.parent).contains("/zookeeper") }
+
+    /// Makes a node that came later, and those above it.
+    /// - Returns: whether it is there now.
+    private mutating func add(_ path: NodePath, isCounter: Bool, _ numbers: GivenNumbers) -> Bool {
+        var missing: [(NodePath, GivenNumbers.Latecomer)] = []
+        for step in sequence(first: path, next: \.parent) where tree.find(step) == nil {
+            // An empty node in place of one with data would be a value that nobody wrote.
+            guard let node = numbers.latecomers[step], !node.hasData || isCounter && step == path else {
+                report.notAdded.append(path)
+                return false
+            }
+            missing.append((step, node))
+        }
+        for (step, node) in missing.reversed() {
+            create(step, form: node.isContainer ? .container : .create, acl: node.acl, parentChildCreates: -1)
+            report.added.append(step)
+        }
+        return true
+    }
+
+    private mutating func create(_ path: NodePath, form: CreateChange.Form, acl: [ACL], parentChildCreates: Int32) {
+        let change = CreateChange(
+            form: form, path: path, data: [], acl: acl, isEphemeral: false, parentChildCreates: parentChildCreates)
+        apply(.create(change))
+    }
+
+    private mutating func apply(_ change: Change, as session: SessionID = .none) {
+        var effects = TreeEffects(isRecording: false)
+        let header = TransactionHeader(
+            session: session, cxid: 0, zxid: report.zxid, timeMilliseconds: report.timeMilliseconds)
+        tree.apply(Transaction(header: header, change: change), effects: &effects)
+    }
+}

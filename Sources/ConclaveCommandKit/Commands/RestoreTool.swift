@@ -1,0 +1,142 @@
+import ConclaveCore
+import ConclaveServer
+import ConclaveStorage
+import ConclaveSystem
+
+/// `conclave restore`
+package enum RestoreTool: ToolCommand {
+    static let to = OptionSpecification(
+        "--to", value: "TIME|ZXID",
+        help: "\"2026-03-01 14:05:09\" (local, or with Z or +01:00), \"10m ago\", 0x100000a3f or latest (default)")
+    static let servers = OptionSpecification(
+        "--servers", value: "COUNT|IDS", help: "make an ensemble: DIRECTORY/1 to DIRECTORY/COUNT, or ids such as 1,2,5")
+    static let ids = OptionSpecification(
+        "--ids", value: "PATH", repeats: true,
+        help: "counters at and below PATH give out ids in blocks and move on; \"none\" if all counters go back")
+    static let margin = OptionSpecification(
+        "--margin", value: "COUNT",
+        help:
+            "sequence numbers that a node may have given out since the backup ended (default: \(RestoreOrder().margin))"
+    )
+    static let above = OptionSpecification("--above", value: "TOKEN", help: "make new tokens greater than this one too")
+    static let unconfirmed = OptionSpecification(
+        "--unconfirmed", help: "also take transactions that are not known to be committed")
+    static let skipDamage = OptionSpecification(
+        "--skip-damage", help: "pass over damaged files behind the moment; --margin has to cover their numbers")
+    static let dryRun = OptionSpecification(
+        "--dry-run", short: "-n", help: "tell what would be restored; write nothing")
+
+    package static let specification = CommandSpecification(
+        "restore", summary: "make a server or an ensemble from a moment of a backup",
+        usage: "BACKUP DIRECTORY [OPTIONS]",
+        details: """
+            Writes the data directory of one server, or with --servers one for each member of an ensemble. It never overwrites \
+            data. 'conclave backup --list' shows the moments.
+
+            All sessions end, with their ephemeral nodes. Tokens and sequence numbers go on above those in the backup and those of \
+            earlier restores from it, with a margin. Stop the old servers, and wait one session timeout before you start the new ones.
+            """,
+        options: [to, servers, ids, margin, above, unconfirmed, skipDamage, BackupTool.ignoreDigests, dryRun],
+        arguments: 2...2, offers: .directories)
+
+    private static let serverLimit = 255
+    /// So many paths of one kind are named, except in a dry run.
+    private static let pathLimit = 10
+
+    package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        guard !arguments.positional.contains("") else { throw UsageError("the name of a folder is empty") }
+        let (path, order, targets) = (arguments.positional[0], try order(arguments), try targets(arguments))
+        let (catalog, isDry) = (try Backup.catalog(at: path), arguments.has(dryRun))
+        let hasUnconfirmed = !order.takesUnconfirmed && catalog.ranges.contains { $0.committed < $0.end }
+        let report: RestoreReport
+        do {
+            report = try Backup.restore(
+                order, from: path, to: targets, checksDigests: !arguments.has(BackupTool.ignoreDigests)
+            ) { report in
+                try checkCounters(report, order, isDecided: arguments.has(ids) || isDry)
+                return !isDry
+            }
+        } catch let error as StorageError where error.code == .gap {
+            let hint = hasUnconfirmed ? ["--unconfirmed also takes what may never have been committed"] : []
+            throw ToolFailure((["\(error)"] + MomentText.lines(catalog) + hint).joined(separator: "\n"))
+        }
+        var rows = rows(report, limit: isDry ? .max : pathLimit)
+        if order.moment == .latest, let end = catalog.parts.last?.end, end > report.moment {
+            rows.append(["left out", "transactions through \(end), which may be committed (--unconfirmed)"])
+        }
+        rows.append(["written", isDry ? "nothing" : targets.map(\.path).joined(separator: ", ")])
+        for line in Columns.table(rows) { context.console.line(line) }
+        return ExitCode.success
+    }
+
+    /// A stock has to go back and an id must not, and their nodes look the same.
+    private static func checkCounters(_ report: RestoreReport, _ order: RestoreOrder, isDecided: Bool)
+        throws(ToolFailure)
+    {
+        guard isDecided || report.otherCounters.isEmpty else {
+            throw ToolFailure(
+                "these nodes look like counters: \(text(report.otherCounters, limit: pathLimit))\n"
+                    + "name those that give out ids with --ids PATH, or say --ids none; nothing was written")
+        }
+        let found = Set((report.raisedCounters + report.notAdded).flatMap { sequence(first: $0, next: \.parent) })
+        for path in order.idPaths where !found.contains(path) {
+            throw ToolFailure("--ids \(path): the backup has no counter there; nothing was written")
+        }
+    }
+
+    private static func rows(_ report: RestoreReport, limit: Int) -> [[String]] {
+        let lists = [
+            ("ids move on", report.raisedCounters), ("counters go back", report.otherCounters),
+            ("made for their numbers", report.added), ("numbers start anew", report.notAdded),
+            ("numbers used up", report.exhausted),
+        ]
+        var rows = [
+            ["moment", "\(report.moment), \(DateText.precise(report.timeMilliseconds))"],
+            ["digest then", "\(report.digest)"], ["nodes", report.nodes.grouped],
+            [
+                "sessions ended",
+                "\(report.endedSessions.grouped) (ephemeral nodes: \(report.removedEphemerals.grouped))",
+            ],
+            ["tokens", "above \(report.zxid.rawValue) (\(report.zxid))"],
+            ["sequence numbers", "\(Int(report.record.margin).grouped) above the highest in the backup"],
+        ]
+        for (name, paths) in lists where !paths.isEmpty { rows.append([name, text(paths, limit: limit)]) }
+        return rows + report.damage.map { ["passed over", "\($0)"] }
+    }
+
+    private static func text(_ paths: [NodePath], limit: Int) -> String {
+        paths.prefix(limit).map { $0.text.visible() }.joined(separator: ", ")
+            + (paths.count > limit ? " and \(paths.count - limit) more (--dry-run names all)" : "")
+    }
+
+    private static func order(_ arguments: Arguments) throws(UsageError) -> RestoreOrder {
+        var order = RestoreOrder(to: try MomentText.parse(arguments.text(to) ?? "latest", now: SystemClock.wallTime()))
+        (order.takesUnconfirmed, order.skipsDamage) = (arguments.has(unconfirmed), arguments.has(skipDamage))
+        if let count = try arguments.integer(margin, in: 1...1_000_000_000) { order.margin = Int64(count) }
+        if let text = arguments.text(above) {
+            guard let zxid = MomentText.zxid(text) else {
+                throw UsageError("--above must be a token or a zxid, not \"\(text)\"")
+            }
+            order.above = zxid
+        }
+        order.idPaths = arguments.texts(ids).filter { $0 != "none" }.map { NodePath($0) }
+        for path in order.idPaths {
+            if let violation = path.violation { throw UsageError("--ids \"\(path)\" is no path: \(violation)") }
+        }
+        return order
+    }
+
+    private static func targets(_ arguments: Arguments) throws(UsageError) -> [RestoredDirectory] {
+        let directory = arguments.positional[1]
+        guard let text = arguments.text(servers) else { return [RestoredDirectory(directory, serverID: nil)] }
+        var numbers = text.split(separator: ",").map { Int64($0) ?? -1 }
+        if let count = Int64(text) { numbers = (1...Int64(serverLimit)).contains(count) ? Array(1...count) : [] }
+        guard (1...serverLimit).contains(numbers.count), Set(numbers.filter { $0 >= 0 }).count == numbers.count else {
+            throw UsageError(
+                "--servers must be a number from 1 to \(serverLimit), or ids such as 1,2,5, not \"\(text)\"")
+        }
+        return numbers.map {
+            RestoredDirectory(directory + (directory.hasSuffix("/") ? "" : "/") + "\($0)", serverID: $0)
+        }
+    }
+}

@@ -83,6 +83,9 @@ final class EventQueue: Sendable {
         for reader in readers { reader.resume(returning: .ended(failure)) }
     }
 
+    /// What ``next()`` would return without waiting.
+    func nextIfThere() -> Next? { state.withLock { $0.take() } }
+
     func next() async -> Next {
         let number = state.withLock { state in
             defer { state.nextReader += 1 }

@@ -7,6 +7,6 @@ extension Tool {
         QueueTool.self, BarrierTool.self, MembersTool.self, ProgressTool.self, CommandsTool.self,
         InspectTool.self, TopTool.self, LogTool.self, SnapshotTool.self, LimitsTool.self, KeysTool.self,
         CompletionTool.self,
-        CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self,
+        CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self, MirrorTool.self,
     ]
 }

@@ -1,0 +1,175 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import Synchronization
+
+/// `conclave mirror`
+package enum MirrorTool: ToolCommand {
+    static let from = OptionSpecification("--from", value: "HOSTS", help: "servers of the source")
+    static let once = OptionSpecification("--once", help: "bring the copy up to date and end")
+    static let adopt = OptionSpecification(
+        "--adopt", help: "replace the copy if INTO mirrors other paths or another source")
+    static let compareEvery = OptionSpecification(
+        "--compare-every", value: "TIME", help: "read both sides wholly, which finds changed permissions (default: 1m)")
+    static let maximumSize = OptionSpecification(
+        "--max-size", value: "MIB", help: "end if the subtrees are larger; they are kept in memory (default: 256)")
+    static let status = OptionSpecification("--status", help: "only tell how far behind the copy at INTO is")
+    static let maximumLag = OptionSpecification(
+        "--max-lag", value: "TIME", help: "with --status: fail if it is further behind")
+
+    /// The source has credentials of its own: those for the target are never sent there.
+    private static let sourceOptions = [
+        ConnectionOptions.auth, ConnectionOptions.tlsAuthorities, ConnectionOptions.tlsCertificate,
+        ConnectionOptions.tlsKey,
+    ].map { plain in
+        let own = OptionSpecification(
+            "--from" + plain.name.dropFirst(), value: plain.value, repeats: plain.repeats, offers: plain.offers,
+            help: "as \(plain.name), for the source")
+        return (own: own, plain: plain)
+    }
+
+    package static let specification = CommandSpecification(
+        "mirror", summary: "keep a readable copy of subtrees of another ensemble", usage: "INTO [PATH…] [OPTIONS]",
+        details: """
+            Copies each PATH of the ensemble --from to INTO/copy/PATH in the ensemble --server, and follows its changes, also after \
+            a link was broken. INTO must be new or a mirror. Its data tells readers how far behind the copy is. A second mirror with \
+            the same INTO stands by.
+
+            With --auth or --tls-cert only the mirror can write the copy, and the source's readers can read it. Without, only nodes \
+            that are open to everybody are copied. Variables for the source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
+            """,
+        options: [from, once, adopt, compareEvery, maximumSize, status, maximumLag, ServiceClient.quiet]
+            + sourceOptions.map(\.own) + ConnectionOptions.all.filter { $0 != ConnectionOptions.defaultACL },
+        arguments: 1...101,
+        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "with --once: another mirror is on duty")])
+
+    private static let pause = Duration.milliseconds(100)
+    private static let pauseAfterFailure = Duration.milliseconds(500)
+    private static let reportEvery = Duration.seconds(10)
+
+    package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        let into = try arguments.path(at: 0)
+        if arguments.has(status) { return try await show(into, arguments, context) }
+        guard let hosts = arguments.text(from), arguments.positional.count > 1 else {
+            throw UsageError("expected INTO PATH --from HOSTS, or INTO --status")
+        }
+        guard !arguments.has(maximumLag) else { throw UsageError("--max-lag is for --status") }
+        let roots = try arguments.positional.indices.dropFirst().map {
+            NodePath(try arguments.path(at: $0, allowsRoot: true))
+        }
+        for path in roots + [NodePath(into)] where sequence(first: path, next: \.parent).contains("/zookeeper") {
+            throw UsageError("\(path) belongs to the servers")
+        }
+        let options = try ConnectionOptions.options(arguments, context)
+        let access = MirrorAccess(hasIdentity: !options.credentials.isEmpty || options.tls?.certificateFile != nil)
+        var settings = MirrorSettings(into: into, roots: roots, access: access)
+        settings.adopts = arguments.has(adopt)
+        if let size = try arguments.integer(maximumSize, in: 1...1_000_000) { settings.limitBytes = size << 20 }
+        if let time = try arguments.duration(compareEvery) { settings.compareEvery = time }
+
+        let source = try EnsembleClient(connectingTo: hosts, options: optionsOfSource(arguments, context))
+        let target = try EnsembleClient(connectingTo: ConnectionOptions.servers(arguments, context), options: options)
+        let voice = Voice(context.console, isQuiet: arguments.has(ServiceClient.quiet))
+        var mirror = SubtreeMirror(from: source, to: target, settings) { voice.warn($0) }
+        var failure: (any Error)?
+        do {
+            try await target.ready()
+            if arguments.has(once) { try await copy(&mirror, into, voice) } else { try await follow(&mirror, voice) }
+        } catch {
+            failure = error
+        }
+        await target.close()
+        await source.close()
+        if let failure { throw failure }
+        return ExitCode.success
+    }
+
+    private static func copy(_ mirror: inout SubtreeMirror, _ into: String, _ voice: Voice) async throws {
+        do {
+            guard let status = try await mirror.round() else {
+                throw ToolFailure("another mirror is on duty at \(into)", status: ExitCode.notAcquired)
+            }
+            voice.say(status.line(at: SystemClock.wallTime()))
+        } catch let interruption as SubtreeMirror.Interruption {
+            let failure = Tool.failure(interruption.cause)
+            throw ToolFailure("\(interruption.side): \(failure.message)", status: failure.status)
+        }
+    }
+
+    private static func follow(_ mirror: inout SubtreeMirror, _ voice: Voice) async throws {
+        // Apart from the rounds, which stand still while a link is down.
+        let reporting = Task {
+            while true {
+                try await Task.sleep(for: reportEvery)
+                voice.report()
+            }
+        }
+        defer { reporting.cancel() }
+        enum Phase: Equatable { case starting, copying, standingBy, interrupted(String) }
+        var phase = Phase.starting
+        while true {
+            let before = phase
+            do {
+                let status = try await mirror.round()
+                voice.status.withLock { $0 = status }
+                phase = status == nil ? .standingBy : .copying
+                if phase != before {
+                    voice.say(status?.line(at: SystemClock.wallTime()) ?? "stands by: another mirror is on duty")
+                }
+            } catch let interruption as SubtreeMirror.Interruption {
+                phase = .interrupted(interruption.side)
+                if phase != before {
+                    voice.warn("\(interruption.side): \(Tool.failure(interruption.cause).message); trying on")
+                }
+            }
+            try await Task.sleep(for: phase == .copying ? pause : pauseAfterFailure)
+        }
+    }
+
+    private static func show(_ into: String, _ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        guard arguments.positional.count == 1, !arguments.has(from) else {
+            throw UsageError("--status takes INTO alone")
+        }
+        let limit = try arguments.duration(maximumLag)
+        let node = try await ConnectionOptions.withClient(arguments, context) { try await $0.data(at: into) }
+        guard let status = MirrorStatus(node.bytes) else { throw ToolFailure("\(into) is no mirror") }
+        let now = SystemClock.wallTime()
+        context.console.line(status.line(at: now))
+        if let limit, status.lag(at: now).map({ $0 > limit }) ?? true {
+            throw ToolFailure("\(into) may be more than \(DurationText.format(limit)) behind")
+        }
+        return ExitCode.success
+    }
+
+    private static func optionsOfSource(_ arguments: Arguments, _ context: ToolContext) throws
+        -> ZooKeeperClient.Options
+    {
+        let shared = [ConnectionOptions.sessionTimeout, ConnectionOptions.connectTimeout].map { (own: $0, plain: $0) }
+        let words = (sourceOptions + shared).flatMap { own, plain in arguments.texts(own).map { "\(plain.name)=\($0)" }
+        }
+        let prefix = "CONCLAVE_FROM_"
+        var environment: [String: String] = [:]
+        for (name, value) in context.environment where name.hasPrefix(prefix) {
+            environment["CONCLAVE_" + name.dropFirst(prefix.count)] = value
+        }
+        do {
+            return try ConnectionOptions.options(
+                ArgumentParser(specification).parse(words + arguments.positional),
+                ToolContext(console: context.console, environment: environment))
+        } catch {
+            throw UsageError("for the source, \(error.message)")
+        }
+    }
+
+    private final class Voice: Sendable {
+        let status = Mutex<MirrorStatus?>(nil)
+        private let console: Console
+        private let isQuiet: Bool
+
+        init(_ console: Console, isQuiet: Bool) { (self.console, self.isQuiet) = (console, isQuiet) }
+
+        func say(_ text: String) { if !isQuiet { console.line(text) } }
+        func warn(_ text: String) { console.errorLine("\(Tool.name) mirror: \(text.visible())") }
+        func report() { if let status = status.withLock({ $0 }) { say(status.line(at: SystemClock.wallTime())) } }
+    }
+}

@@ -1,0 +1,137 @@
+import ConclaveClient
+import ConclaveCore
+
+/// Reads subtrees over one connection. Watches name what has changed; a new connection needs a new source.
+struct MirrorSource {
+    let roots: [MirrorStatus.Root]
+    private let client: ZooKeeperClient
+    private let settings: MirrorSettings
+    private let connection: UInt32
+    private let watches: [PersistentWatch]
+    /// Changed, and not read since.
+    private var stale: Set<NodePath> = []
+
+    /// So often a round reads again what has changed while it was reading.
+    private static let passes = 8
+
+    init(_ client: ZooKeeperClient, _ settings: MirrorSettings) async throws {
+        try await client.sync()
+        (self.client, self.settings, connection) = (client, settings, client.connectionNumber)
+        var (roots, watches) = ([MirrorStatus.Root](), [PersistentWatch]())
+        for path in settings.roots {
+            watches.append(try await client.watch(path.text, recursive: true))
+            guard let stat = try await client.exists(path.text) else { throw Self.lost(path, "there is no such node") }
+            roots.append(.init(path: path.text, created: stat.ctime))
+        }
+        (self.roots, self.watches) = (roots, watches)
+    }
+
+    /// Brings the picture up to date.
+    ///
+    /// A server sends the event of a change before any answer that shows it. So if no event is unread after the last answer, the
+    /// picture is the source's state at that moment.
+    mutating func refresh(
+        _ picture: inout MirrorPicture, wholly: Bool, warn: (String) -> Void
+    ) async throws -> (through: Zxid, isExact: Bool) {
+        try await client.sync()
+        let through = client.lastZxidSeen
+        try await takeEvents()
+        for pass in 0..<Self.passes {
+            let isDeep = wholly && pass == 0
+            let paths = isDeep ? settings.roots : stale.sorted()
+            stale = []
+            try await read(paths, isDeep: isDeep, into: &picture, warn)
+            try await takeEvents()
+            if stale.isEmpty { break }
+        }
+        return (through, stale.isEmpty)
+    }
+
+    private mutating func takeEvents() async throws(ZooKeeperError) {
+        stale.formUnion(try await client.takeUnread(of: watches).map { NodePath($0.path) })
+        guard client.connectionNumber == connection else {
+            throw ZooKeeperError(.connectionLoss, message: "the connection was lost, and changes may have been missed")
+        }
+    }
+
+    private func read(_ paths: [NodePath], isDeep: Bool, into picture: inout MirrorPicture, _ warn: (String) -> Void)
+        async throws
+    {
+        var level = paths
+        while !level.isEmpty {
+            var next: [NodePath] = []
+            for group in level.filter({ $0 != "/zookeeper" }).groups {
+                let readings = try await group.map { ($0, picture.nodes[$0]) }.atOnce {
+                    [client, settings] path, known in
+                    try await Self.read(path, known: known, isDeep: isDeep, client, settings)
+                }
+                for (path, reading) in zip(group, readings) {
+                    // Wrong credentials or a wrong address must not empty the copy.
+                    if settings.roots.contains(path) {
+                        if case .absent = reading { throw Self.lost(path, "there is no such node") }
+                        if case .leftOut(let reason) = reading { throw Self.lost(path, reason) }
+                    }
+                    let wasLeftOut = picture.leftOut.contains(path)
+                    next += picture.take(reading, at: path)
+                    if case .leftOut(let reason) = reading, !wasLeftOut, picture.leftOut.contains(path) {
+                        warn("\(path) is left out: \(reason)")
+                    }
+                    try settings.check(bytes: picture.bytes, of: "the source")
+                }
+            }
+            level = next
+        }
+    }
+
+    private static func read(
+        _ path: NodePath, known: MirroredNode?, isDeep: Bool, _ client: ZooKeeperClient, _ settings: MirrorSettings
+    ) async throws -> MirrorPicture.Reading {
+        do throws(ZooKeeperError) {
+            for _ in 0..<passes {
+                let (acl, stat) = try await client.acl(of: path.text)
+                guard let readers = settings.access.readers(of: acl) else {
+                    return .leftOut(reason: "it is protected, and without --auth its copy would be open to everybody")
+                }
+                var node = MirroredNode(data: known?.data, readers: readers, changed: stat.mzxid)
+                if known?.changed != stat.mzxid {
+                    let found = try await client.data(at: path.text)
+                    // The data must be that which the list protects.
+                    guard found.stat.czxid == stat.czxid, found.stat.aversion == stat.aversion else { continue }
+                    (node.data, node.changed) = (found.data, found.stat.mzxid)
+                }
+                // Two sites that mirror each other would copy for ever.
+                guard MirrorStatus(node.data ?? []) == nil else { return .leftOut(reason: "it is a mirror itself") }
+                guard MirrorPlan.bytes(of: node) + path.utf8.count <= MirrorSettings.nodeBytes else {
+                    return .leftOut(reason: "it has more than \(MirrorSettings.nodeBytes.grouped) bytes")
+                }
+                guard isDeep || known == nil else { return .node(node, children: nil) }
+                return .node(
+                    node, children: stat.numChildren == 0 ? [] : try await client.children(of: path.text).names)
+            }
+            return .leftOut(reason: "it is replaced faster than it can be read")
+        } catch {
+            if error.code == .noNode { return .absent }
+            if error.code == .noAuth { return .leftOut(reason: "the mirror may not read it (--from-auth)") }
+            throw error
+        }
+    }
+
+    private static func lost(_ root: NodePath, _ reason: String) -> ToolFailure {
+        ToolFailure("\(root) cannot be mirrored: \(reason)")
+    }
+}
+
+extension Array where Element: Sendable {
+    /// As many nodes at a time as a mirror asks for without waiting.
+    var groups: [[Element]] { stride(from: 0, to: count, by: 128).map { Array(self[$0...].prefix(128)) } }
+
+    /// `map` with a task for each element.
+    func atOnce<R: Sendable>(_ work: @escaping @Sendable (Element) async throws -> R) async throws -> [R] {
+        try await withThrowingTaskGroup(of: (Int, R).self) { group in
+            for (index, element) in enumerated() { group.addTask { (index, try await work(element)) } }
+            var results = [R?](repeating: nil, count: count)
+            for try await (index, result) in group { results[index] = result }
+            return results.compactMap { $0 }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import ConclaveCore
+import Recipes
+
+/// What a mirror tells the readers of its copy: JSON in the mirror's own node. Only a node with it is ever written below.
+package struct MirrorStatus: Codable, Equatable, ConfigurationValue {
+    /// A subtree of the source. The time of its creation tells it from one of another ensemble.
+    package struct Root: Codable, Equatable, Sendable {
+        package let path: String
+        package let created: Int64
+    }
+
+    /// The version of this format.
+    package var conclaveMirror = 1
+    package var roots: [Root]
+    /// The copy has every change up to this zxid of the source, in hexadecimal; `nil` until it is complete for the first time.
+    package var through: String?
+    /// The same as a time by the mirror's clock, in milliseconds since 1970.
+    package var time: Int64?
+    /// Whether the copy is a state that the source had at one moment.
+    package var exact = false
+    package var nodes = 0
+    /// Nodes that are not copied, each with all below it.
+    package var leftOut = 0
+
+    init(roots: [Root]) { self.roots = roots }
+
+    /// `nil` for any other data.
+    package init?(_ bytes: [UInt8]) {
+        // Why it is none does not matter, and the reason would quote the data.
+        guard bytes.starts(with: #"{"conclaveMirror":1,"#.utf8), let status = try? Self(configurationBytes: bytes),
+            status.time ?? 0 >= 0
+        else { return nil }
+        self = status
+    }
+
+    func lag(at now: WallTime) -> Duration? { time.map { .milliseconds(max(0, now.milliseconds - $0)) } }
+
+    func line(at now: WallTime) -> String {
+        guard let through, let lag = lag(at: now) else { return "the first copy is not complete" }
+        return "at most \(DurationText.format(lag)) behind, through \(through.visible()); nodes: \(nodes.grouped)"
+            + (leftOut > 0 ? ", left out: \(leftOut.grouped)" : "")
+    }
+}

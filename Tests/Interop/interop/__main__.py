@@ -19,7 +19,7 @@ MODULES = ("zkcli", "kill", "peers", "partition", "kazoo_client", "words", "mode
            "slow_disk", "full_disk",
            "tls", "logins", "secure_quorum", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
-           "gathering", "duties", "configuration", "names", "wide", "admin", "console")
+           "gathering", "duties", "configuration", "names", "wide", "admin", "console", "backups")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide")

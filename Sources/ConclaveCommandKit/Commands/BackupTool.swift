@@ -30,7 +30,7 @@ package enum BackupTool: ToolCommand {
             Of an ensemble, back up any one member. The command asks --server which transactions are committed.
             """,
         options: [follow, keep, logDirectory, offline, list, verify, ignoreDigests]
-            + ConnectionOptions.all.filter { $0 != ConnectionOptions.defaultACL },
+            + ConnectionOptions.all,
         arguments: 1...2, offers: .files,
         statuses: [(ExitCode.unreachable, "the files were copied, but the ensemble could not be asked")])
 

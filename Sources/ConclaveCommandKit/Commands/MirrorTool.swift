@@ -39,7 +39,7 @@ package enum MirrorTool: ToolCommand {
             that are open to everybody are copied. Variables for the source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
             """,
         options: [from, once, adopt, compareEvery, maximumSize, status, maximumLag, ServiceClient.quiet]
-            + sourceOptions.map(\.own) + ConnectionOptions.all.filter { $0 != ConnectionOptions.defaultACL },
+            + sourceOptions.map(\.own) + ConnectionOptions.all,
         arguments: 1...101,
         statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "with --once: another mirror is on duty")])
 

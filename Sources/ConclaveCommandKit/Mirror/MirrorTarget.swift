@@ -31,7 +31,7 @@ struct MirrorTarget {
         try await client.sync()
         if try await client.exists(into) == nil {
             if let parent = NodePath(into).parent, parent != .root {
-                try await client.ensurePath(parent.text, acl: acl)
+                try await client.ensurePath(parent.text)
             }
             try await client.create(into, MirrorStatus(roots: roots).configurationBytes(), acl: acl)
         }

@@ -110,6 +110,20 @@ struct MirrorToolTests {
         }
     }
 
+    @Test("A connection that broke and came back between two rounds makes the mirror find what no event told")
+    func unnoticedCut() async throws {
+        try await withSites { east, west in
+            try await east.user.create("/a/x")
+            var mirror = SubtreeMirror(east.link, west.link)
+            #expect(try await mirror.settle()?.leftOut == 0)
+            try await east.user.setACL(of: "/a/x", to: .readOnly)
+            await east.cut()
+            while !Task.isCancelled, (try? await east.link.session.sync()) == nil {}
+            #expect(try await mirror.settle()?.leftOut == 1)
+            #expect(try await west.user.exists("/m/copy/a/x") == nil)
+        }
+    }
+
     @Test("A second mirror stands by; after it has taken over, the first one writes nothing")
     func twoMirrors() async throws {
         try await withSites { east, west in

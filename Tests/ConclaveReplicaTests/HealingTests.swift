@@ -126,6 +126,27 @@ struct HealingTests {
         #expect(ring.serving == [1, 2] && ring.shows(4, at: 1))
     }
 
+    @Test("Whenever its leader is lost, a server votes as soon as it has healed")
+    func leaderLost() throws {
+        var start = try ReplicaRing.written()
+        start.cut(1)
+        try start.crash(1) { $0 = SimulatedDisk() }
+        start.stopDisk(1)
+        start.heal()
+        start.advance(milliseconds: 1_000)
+        var outcomes: Set<Bool> = []
+        for _ in 0..<10 {
+            var ring = start
+            ring.cut(try #require(ring.leader))
+            ring.resumeDisk(1)
+            ring.advance(milliseconds: 2_000)
+            #expect(ring.serving.isEmpty == ring.nodes[0].isHealing)
+            outcomes.insert(ring.serving.isEmpty)
+            start.stepDisk(1)
+        }
+        #expect(outcomes.count == 2)
+    }
+
     @Test("Of two voters, an empty one gets its data from the other")
     func pair() throws {
         var ring = try ReplicaRing.written(2)

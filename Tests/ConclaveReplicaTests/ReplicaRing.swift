@@ -158,6 +158,14 @@ struct ReplicaRing {
     /// The disk of a server does nothing more.
     mutating func stopDisk(_ id: ServerID) { waitingOrders[id] = waitingOrders[id] ?? [] }
 
+    /// It does the oldest thing that it has been ordered.
+    mutating func stepDisk(_ id: ServerID) {
+        guard let waiting = waitingOrders.removeValue(forKey: id) else { return }
+        if let first = waiting.first { store(first, at: Self.index(id)) }
+        waitingOrders[id] = Array(waiting.dropFirst())
+        settle()
+    }
+
     /// It does everything that it has been ordered, and goes on.
     mutating func resumeDisk(_ id: ServerID) {
         for order in waitingOrders.removeValue(forKey: id) ?? [] { store(order, at: Self.index(id)) }

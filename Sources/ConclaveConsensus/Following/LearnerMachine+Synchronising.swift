@@ -31,7 +31,8 @@ extension LearnerMachine {
             phase = .truncating(to: zxid)
             actions.append(.truncate(to: zxid))
         case .snapshot:
-            note(.info, "server \(leader) sends a snapshot at \(zxid) to replace the history up to \(lastZxid)")
+            let purpose = lastZxid < .zero ? "" : " to replace the history up to \(lastZxid)"
+            note(.info, "server \(leader) sends a snapshot at \(zxid)" + purpose)
             memoryIsStale = true
             digestsAreVague = true
             actions.append(.beginSnapshot)

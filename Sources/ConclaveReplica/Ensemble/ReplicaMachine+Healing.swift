@@ -102,9 +102,12 @@ extension ReplicaMachine {
 
     /// An epoch is on the disk: a promise, or with `isCurrent` a leader's whole history.
     mutating func savedEpoch(isCurrent: Bool) {
-        guard healing.soundness == .empty || isCurrent && healing.soundness == .fetching else { return }
-        if isHealing { note(.info, "has all its data, and counts from now on") }
+        if healing.soundness == .empty { become(.whole) }
+        guard isCurrent, isHealing else { return }
+        note(.info, "has all its data, and counts from now on")
         become(.whole)
+        // The leader was lost meanwhile, and the election has begun without this server's vote.
+        if phase == .looking, decision == nil { look() }
     }
 
     // MARK: Entry by entry

@@ -32,6 +32,7 @@ def spoil(server, name):
 
 
 def expect_nodes(ensemble, names):
+    ensemble.wait_serving(*ensemble.running)
     for id_, tree in ensemble.trees().items():
         expect_equal("".join(name for name in "abcd" if f"/{name}" in tree), names, f"nodes at server {id_}")
 

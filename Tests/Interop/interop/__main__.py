@@ -19,7 +19,8 @@ MODULES = ("zkcli", "kill", "peers", "partition", "kazoo_client", "words", "mode
            "slow_disk", "full_disk", "healing",
            "tls", "logins", "secure_quorum", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
-           "gathering", "duties", "configuration", "names", "wide", "admin", "console", "backups")
+           "gathering", "duties", "configuration", "names", "wide", "admin", "console", "backups",
+           "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide")

@@ -56,10 +56,10 @@ struct BenchArguments: Sendable {
                 names.append(word)
             }
         }
-        if hosts != nil, withApache { throw LoadError("--connect and --apache exclude each other") }
+        if hosts != nil, withApache { throw LoadError("use --connect or --apache, not both") }
         if withRedis, hosts != nil || withApache { throw LoadError("--redis excludes --connect and --apache") }
         if withRedis, !words.contains("--servers") { servers = 1 }
-        if hosts != nil, withTLS { throw LoadError("--connect and --tls exclude each other") }
+        if hosts != nil, withTLS { throw LoadError("use --connect or --tls, not both") }
     }
 
     private static func rates(_ text: String) throws(LoadError) -> [Int] {

@@ -16,7 +16,7 @@ enum ReportStyle {
         .key i.s1{background:var(--b)}.key i.s2{background:var(--c)}.key i.s3{background:var(--d)}table{border-collapse:collapse;
         width:100%;font-size:13px;margin:18px 0}.wide{overflow-x:auto}th,td{text-align:right;padding:5px 8px;
         border-bottom:1px solid var(--line);vertical-align:top;white-space:nowrap}th:first-child,td:first-child{text-align:left;
-        white-space:normal;width:44%;min-width:190px}th{color:var(--soft);font-weight:600}small{color:var(--soft)}.worse{color:#c33}.better{color:var(--c)}.problems{border:1px solid
+        white-space:normal;width:44%;min-width:190px}th{color:var(--soft);font-weight:600}small{color:var(--soft);white-space:normal}.worse{color:#c33}.better{color:var(--c)}.problems{border:1px solid
         #c33;border-radius:8px;padding:0 18px;margin:20px 0}footer{margin-top:40px;font-size:13px;color:var(--soft)}
         """
 }

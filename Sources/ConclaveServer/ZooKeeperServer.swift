@@ -35,7 +35,7 @@ public final class ZooKeeperServer: Sendable {
 
     /// Starts a server; returns when it serves clients.
     ///
-    /// Reading the data takes about a second for a million nodes. A member of an ensemble whose own address is not known yet waits
+    /// Reading a large tree takes seconds. A member of an ensemble whose own address is not known yet waits
     /// for it; cancelling the task ends that.
     /// - Throws: `.badConfiguration` if the address, a key or a login file cannot be used, `.storageFailure` if the data directory is in use, cannot be
     ///   written or holds damaged data; `.systemError` if the system has no thread or descriptor left. Nothing is left

@@ -15,7 +15,7 @@ package final class Listener {
     package typealias Shortage = (_ errno: Errno, _ closedCount: Int) -> Void
 
     static let acceptsPerTurn = 64
-    /// How long accepting rests after a shortage.
+    /// How long the listener pauses after a shortage.
     package static let pauseMilliseconds: Int64 = 100
 
     package let loop: EventLoop
@@ -61,7 +61,7 @@ package final class Listener {
     /// Where it listens, with the port that the system chose; `nil` once it is closed.
     package var address: SocketAddress? { watch == nil ? nil : socket.localAddress }
 
-    /// Whether accepting rests after a shortage.
+    /// Whether the listener pauses after a shortage.
     package var isResting: Bool { pause != nil }
 
     /// Stops listening; connections that wait are refused by the system.

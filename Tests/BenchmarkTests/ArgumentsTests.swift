@@ -13,7 +13,7 @@ struct ArgumentsTests {
             (["--servers", "0"], "--servers 0: expected a number from 1 to 9"),
             (["--rate", "10,x"], "--rate 10,x: expected numbers from 1 to 1000000, separated by commas"),
             (["--rate", ""], "--rate : expected numbers from 1 to 1000000, separated by commas"),
-            (["--connect", "a:1", "--apache"], "--connect and --apache exclude each other"),
+            (["--connect", "a:1", "--apache"], "use --connect or --apache, not both"),
         ])
     func refused(words: [String], reason: String) {
         let error = #expect(throws: LoadError.self) { try BenchArguments(words) }

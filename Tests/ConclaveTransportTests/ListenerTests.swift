@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    @Test("Without descriptors accepting rests, closes those who wait, serves the others on and comes back")
+    @Test("Without descriptors the listener pauses, closes those who wait, serves the others on and comes back")
     func shortage() async throws {
         try await withLoop { loop in
             let log = Log<Event>()

@@ -31,7 +31,7 @@ extension SessionDriver {
         switch outcome {
         case .reply:
             return ZooKeeperError(
-                .protocolViolation, path: path, message: "\(attempted): an answer of another kind came")
+                .protocolViolation, path: path, message: "\(attempted): unexpected reply type")
         case .refused(let code):
             return ZooKeeperError(code, path: path, message: "\(attempted): \(code.explanation)")
         case .failed(let failure):
@@ -63,7 +63,7 @@ extension SessionDriver {
     }
 
     func unexpected(_ body: ReplyBody, _ attempted: String, _ path: String?) -> ZooKeeperError {
-        ZooKeeperError(.protocolViolation, path: path, message: "\(attempted): an answer of another kind came")
+        ZooKeeperError(.protocolViolation, path: path, message: "\(attempted): unexpected reply type")
     }
 
     /// Why the session is over.

@@ -7,7 +7,7 @@ extension ZooKeeperClient {
 
     /// Waits until requests can be answered; `false` when the session is over or the task was cancelled.
     ///
-    /// - Parameter readsSuffice: whether a server that has lost its quorum will do.
+    /// - Parameter readsSuffice: whether to accept a read-only server.
     package func isConnectedAgain(readsSuffice: Bool = false) async -> Bool {
         for await state in states {
             switch state {
@@ -24,7 +24,7 @@ extension ZooKeeperClient {
     ///
     /// - Parameters:
     ///   - path: of the recipe, for the error.
-    ///   - readsSuffice: whether a server that has lost its quorum will do.
+    ///   - readsSuffice: whether to accept a read-only server.
     package func awaitConnection(for path: String, readsSuffice: Bool = false) async throws(ZooKeeperError) {
         guard !(await isConnectedAgain(readsSuffice: readsSuffice)) else { return }
         if Task.isCancelled { throw ZooKeeperError(.cancelled, path: path) }

@@ -33,14 +33,16 @@ package enum LimitsPage {
     /// The page `Recipes/Recipes.docc/Limits.md`.
     package static var markdown: [String] {
         var lines = [
-            "# Limits", "", "How large things may be, what happens beyond that, and what changes it.", "",
+            "# Limits", "", "@Metadata {", "    @TitleHeading(\"Reference\")", "}", "",
+            "How large things may be, what happens beyond that, and what changes it.", "",
             "## Overview",
             "",
             "A server limits what it is sent, not what it answers. What it takes from a client fits into every later step: the "
                 + "packet to a leader, the transaction, the logs and snapshots of all servers. What would not fit is refused to "
                 + "the client that asked, and to nobody else.", "",
-            "`conclave limits` prints the defaults; `conclave limits --markdown` prints this page.",
+            "`conclave limits` prints the defaults; `conclave limits --markdown` prints this page.", "",
         ]
+        lines += groups.map { "- <doc:Limits#\($0.title.split { !$0.isLetter }.joined(separator: "-"))>" }
         for group in groups {
             lines += [
                 "", "## \(group.title)", "", "| Limit | Default | Setting | Beyond it | Why |", "|---|---|---|---|---|",
@@ -54,6 +56,7 @@ package enum LimitsPage {
     }
 
     private static func amount(_ limit: Limit) -> String {
+        if limit.value == 1, limit.unit == .seconds { return "1 second" }
         guard limit.unit == .bytes else { return "\(limit.value.grouped) \(limit.unit.rawValue)" }
         for (size, unit) in [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")]
         where limit.value.isMultiple(of: size) {

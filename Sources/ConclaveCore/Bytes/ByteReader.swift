@@ -87,7 +87,7 @@ package struct ByteReader: Sendable {
     /// A string; `nil` for null; bytes that are not UTF-8 throw.
     package mutating func readString() throws(DecodingError) -> String? {
         guard let range = try readRange() else { return nil }
-        // The standard library's check is generic, and takes ten times as long as the text; ASCII needs none.
+        // The standard library's check is generic and slow; ASCII needs none.
         if isASCII(range) { return String(decoding: bytes[range], as: UTF8.self) }
         guard let text = String(validating: bytes[range], as: UTF8.self) else { throw .notUTF8 }
         return text

@@ -202,7 +202,7 @@ extension ConfigurationKey {
             "let clients prove a name and a password"),
         .property(
             "DigestAuthenticationProvider.superDigest", .special(.superDigest), "none",
-            "who may do everything; see <doc:Ensembles> for the form"),
+            "who may do everything; see <doc:Resizing> for the form"),
         .property(
             "DigestAuthenticationProvider.digestAlg", .special(.digestAlgorithm), "`SHA1`",
             "how a name and a password become an id: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. The same on all servers; "

@@ -29,8 +29,9 @@ package enum ConfigurationPage {
 
     /// The page `ConfigurationKeys.md` of the manual, line by line.
     package static var markdown: [String] {
-        let titles = ConfigurationKey.sections.map(\.title) + [withoutEffect, otherNames]
-        var lines = head + titles.map { "- <doc:#\($0.split(separator: " ").joined(separator: "-"))>" } + form
+        let titles = ["Form of the file"] + ConfigurationKey.sections.map(\.title) + [withoutEffect, otherNames]
+        var lines =
+            head + titles.map { "- <doc:ConfigurationKeys#\($0.split(separator: " ").joined(separator: "-"))>" } + form
         for section in ConfigurationKey.sections {
             lines += heading(section.title)
             if let text = introductions[section.title] { lines += [text, ""] }

@@ -19,7 +19,7 @@ struct OpenedData {
 
     var recovered: Recovered { found.recovered }
 
-    /// Locks and reads the directories of a configuration. Blocks; a million nodes take about a second.
+    /// Locks and reads the directories of a configuration. Blocks.
     ///
     /// - Throws: `.storageFailure` if they are in use, cannot be written, or hold what cannot be trusted.
     static func open(

@@ -11,7 +11,7 @@ package struct SessionOptions: Sendable {
     /// After so long without an answer a request fails and the connection is given up. `nil`: the session's own rules
     /// suffice.
     package var requestTimeoutMilliseconds: Int64?
-    /// Whether a server without a quorum will do.
+    /// Whether to accept a read-only server.
     package var allowsReadOnly = false
     /// See ``HoldWindow``. `nil`: its default.
     package var holdMarginMilliseconds: Int64?

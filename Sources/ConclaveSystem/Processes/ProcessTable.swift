@@ -43,7 +43,7 @@ package struct ProcessEntry: Hashable, Sendable {
 package enum ProcessTable {
     /// Those that this process may see, from `/proc`; Linux only, elsewhere none.
     ///
-    /// - Cost: some 10 µs for each process of the machine. One that is started meanwhile may be missing.
+    /// - Cost: one read for each process of the machine. One that is started meanwhile may be missing.
     package static func read() -> [ProcessEntry] {
         #if os(Linux)
         guard let folder = opendir("/proc") else { return [] }

@@ -15,7 +15,7 @@ package struct ConnectRequest: Equatable, Sendable {
     package var session: SessionID
     /// 16 bytes, zeros for a new session; a null or empty one is accepted.
     package var password: [UInt8]
-    /// Whether a server without a quorum will do. `nil`: the byte is absent, as old clients have it, and then it is
+    /// Whether to accept a read-only server. `nil`: the byte is absent, as old clients have it, and then it is
     /// absent from the response as well.
     package var readOnly: Bool?
 

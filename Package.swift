@@ -219,7 +219,8 @@ let package = Package(
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator",
             ],
-            path: "Tests/ClusterSimulation", swiftSettings: pure),
+            path: "Tests/ClusterSimulation", exclude: ["Specification/README.md"],
+            swiftSettings: pure),
         .target(
             name: "RecipeSimulation",
             dependencies: [
@@ -232,7 +233,10 @@ let package = Package(
             path: "Tests/Simulate", swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
-            dependencies: ["ConclaveCore", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation", "TestLanes"],
+            dependencies: [
+                "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation",
+                "TestLanes",
+            ],
             swiftSettings: strict),
         .testTarget(
             name: "BenchmarkTests",

@@ -1,0 +1,44 @@
+import ClusterSimulation
+import ConclaveSimulator
+import TestLanes
+import Testing
+
+/// The checker on runs of real servers, with the simulator's judges off. `simulate --specification` does more of it.
+@Suite(.aside) struct SpecificationTests {
+    private static func run(_ plan: [FaultKind], _ bug: PlantedBug? = nil, checks: Bool = true) -> RunReport {
+        var servers = ReplicaServer.Setup(planted: bug)
+        servers.checksSpecification = checks
+        var options = SimulationOptions(seed: 1)
+        (options.clients, options.hasJudges) = (1, false)
+        (options.safetyMilliseconds, options.healingMilliseconds, options.settlingMilliseconds) = (900, 2_000, 1_000)
+        let faults = plan.map {
+            PlannedFault($0, atMilliseconds: 600, lastsMilliseconds: 200, target: .leader, choice: 0)
+        }
+        var simulation = Simulation<ReplicaServer, WorkloadClient>(
+            options, plan: FaultPlan(faults: faults), servers: servers, clients: .init())
+        return simulation.run()
+    }
+
+    @Test("A trace with a change of leader is accepted, and is the same without the checker")
+    func accepted() {
+        let report = Self.run([.powerLoss])
+        #expect(report.violation == nil)
+        #expect(report.elections == 2)
+        #expect(report.tallies[SpecificationChecker.Tally.accepted.rawValue] == 1)
+        #expect(report.digest == Self.run([.powerLoss], checks: false).digest)
+    }
+
+    @Test(
+        "A planted bug is rejected at the action that it breaks",
+        arguments: [
+            (PlantedBug.countsItselfAsQuorum, "LeaderProcessFOLLOWERINFO"), (.commitsAtOnce, "LeaderProcessACK"),
+            (.electsTheStale, "FollowerProcessLEADERINFO"), (.forgetsCurrentEpoch, "NodeStart"),
+        ])
+    func rejected(_ bug: PlantedBug, _ rule: String) { #expect(Self.run([.powerLossAll], bug).violation?.rule == rule) }
+
+    @Test("Without checker and judges nobody notices a planted bug")
+    func unnoticed() { #expect(Self.run([], .commitsAtOnce, checks: false).violation == nil) }
+
+    @Test("A trace with a damaged disk counts as left out")
+    func leftOut() { #expect(Self.run([.flipBit]).tallies == [SpecificationChecker.Tally.leftOut.rawValue: 1]) }
+}

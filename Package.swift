@@ -219,7 +219,7 @@ let package = Package(
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator",
             ],
-            path: "Tests/ClusterSimulation", exclude: ["Specification/README.md"],
+            path: "Tests/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
             swiftSettings: pure),
         .target(
             name: "RecipeSimulation",

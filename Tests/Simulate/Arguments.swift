@@ -25,6 +25,9 @@ struct Arguments {
     var checksSpecification = false
     /// The simulator's own judges are on.
     var hasJudges = true
+    /// What is explored breadth-first, in place of runs from seeds, and for how long.
+    var explored: [ExplorationBounds] = []
+    var seconds: UInt64 = 180
     /// All bugs, one after another.
     var wantsTable = false
     var replay: UInt64?
@@ -32,7 +35,7 @@ struct Arguments {
     var profiles = FaultProfile.all
     var wantsHelp = false
 
-    init(_ arguments: some Sequence<String>) throws(Mistake) {
+    init(_ arguments: some Collection<String>) throws(Mistake) {
         var rest = Array(arguments)[...]
         if rest.contains("--planted") { seeds = 400 }
         while let name = rest.popFirst() {
@@ -60,6 +63,10 @@ struct Arguments {
                 recipes = RecipeFamily.allCases
                 continue
             }
+            if name == "--explore", rest.first?.hasPrefix("--") ?? true {
+                explored += ExplorationBounds.ladder
+                continue
+            }
             guard let value = rest.popFirst() else { throw Mistake(message: "\(name) needs a value, or is not known") }
             switch name {
             case "--seeds": seeds = min(try Self.number(value, name), 1 << 40)
@@ -69,6 +76,10 @@ struct Arguments {
             case "--jobs": jobs = max(1, Int(try Self.number(value, name) % 256))
             case "--replay": replay = try Self.number(value, name)
             case "--lines": lines = Int(try Self.number(value, name) % 100_000_000)
+            case "--seconds": seconds = max(1, min(try Self.number(value, name), 1 << 30))
+            case "--explore":
+                guard let bounds = ExplorationBounds(value) else { throw Mistake(message: "\(value) are no bounds") }
+                explored.append(bounds)
             case "--planted": planted = value
             case "--recipes": recipes = try Self.families(value)
             case "--profile": profiles = try Self.profiles(value)
@@ -76,6 +87,12 @@ struct Arguments {
             }
         }
         if let planted, !bugs.contains(planted) { throw Mistake(message: "no bug is called \(planted)") }
+        let others = arguments.filter {
+            $0.hasPrefix("--") && !["--explore", "--seconds", "--planted", "--help"].contains($0)
+        }
+        if !explored.isEmpty, wantsTable || !others.isEmpty {
+            throw Mistake(message: "--explore goes only with --seconds and --planted NAME")
+        }
         if checksSpecification, servers == 1, observers ?? 0 == 0 {
             throw Mistake(message: "the specification knows no server that stands alone")
         }
@@ -216,6 +233,10 @@ struct Arguments {
           --specification  every step is also checked against the published model of ZAB
           --specification only
                            by nothing else; --planted then takes the bugs of consensus
+          --explore        no seeds: every state of small ensembles, breadth-first, within growing bounds
+          --explore BOUNDS within these; any part of
+                           servers=3,writes=1,crashes=1,breaks=1,timeouts=1,serving,votes,snapshots
+          --seconds N      how long that may take (180)
           --planted        with every planted bug, one after another: prints how many runs each took to find
           --planted NAME   with a planted bug, up to the run that finds it:
                            \(PlantedBug.allCases.map(\.rawValue).joined(separator: "\n                           "))

@@ -1,0 +1,114 @@
+import ClusterSimulation
+import ConclaveCore
+import ConclaveSimulator
+import TestLanes
+import Testing
+
+/// The arrangements of TwoSites.md.
+@Suite(.aside) struct TwoSitesTests {
+    private enum Service { case everything, oldReads, nothing }
+
+    private let east = 0
+    private let west = 1
+
+    /// Cuts a site off, finds out what each site still gets, and checks that all have everything when the link is back.
+    private func services(_ sites: Sites, count: Int = 2, without cut: Int) -> [Service] {
+        var sites = sites
+        #expect(sites.create("/old", at: east) == true)
+        sites.pass(milliseconds: 200)
+        sites.cutOff(cut)
+        sites.pass(milliseconds: 7_000)
+        let writers = (0..<count).filter { sites.create(NodePath("/new\($0)"), at: $0) }
+        let news = writers.map { NodePath("/new\($0)") }
+        let services = (0..<count).map { site -> Service in
+            let writes = writers.contains(site)
+            #expect(sites.sync(at: site) == writes)
+            #expect((sites.heldSession(at: site) != nil) == writes)
+            for path in news { #expect(sites.read(path, at: site) == writes) }
+            return writes ? .everything : sites.read("/old", at: site) ? .oldReads : .nothing
+        }
+        sites.mend()
+        sites.pass(milliseconds: 5_000)
+        for site in 0..<count {
+            #expect(sites.sync(at: site) == true)
+            for path in news + ["/old"] { #expect(sites.read(path, at: site) == true) }
+        }
+        #expect(sites.violation == nil)
+        return services
+    }
+
+    @Test("The site with most voters goes on, wherever the leader was", arguments: [[[1, 2], [3]], [[2, 3], [1]]])
+    func majority(_ servers: [[Int]]) { #expect(services(Sites(servers), without: west) == [.everything, .nothing]) }
+
+    @Test("Equal halves both stop")
+    func halves() { #expect(services(Sites([[1, 2], [3, 4]]), without: west) == [.nothing, .nothing]) }
+
+    @Test("A heavier voter decides between equal halves")
+    func weights() {
+        let sites = Sites([[1, 2], [3, 4]], groups: [[1, 2, 3, 4]], weights: [1: 2])
+        #expect(services(sites, without: west) == [.everything, .nothing])
+    }
+
+    @Test("With a group for each of two sites both stop, whatever they weigh")
+    func twoGroups() {
+        let sites = Sites([[1, 2], [3]], groups: [[1, 2], [3]], weights: [1: 5])
+        #expect(services(sites, without: west) == [.nothing, .nothing])
+    }
+
+    @Test("With a voter at a third site either site may go", arguments: [0, 1])
+    func thirdSite(_ cut: Int) {
+        let found = services(Sites([[1, 2], [4, 5], [3]]), count: 3, without: cut)
+        #expect(found == (0..<3).map { $0 == cut ? .nothing : .everything })
+    }
+
+    @Test("With three groups even the site with most servers may go")
+    func threeGroups() {
+        let servers = [[3, 4, 5], [1], [2]]
+        #expect(
+            services(Sites(servers, groups: servers), count: 3, without: east) == [.nothing, .everything, .everything])
+    }
+
+    @Test("An observer that is cut off serves nothing")
+    func observer() {
+        #expect(services(Sites([[1, 2, 3], [4]], observers: 1), without: west) == [.everything, .nothing])
+    }
+
+    @Test("In read-only mode a voter or an observer that is cut off serves old data", arguments: [0, 1])
+    func readOnly(_ observers: Int) {
+        let sites = Sites([[1, 2], [3]], observers: observers, readOnlyMode: true)
+        #expect(services(sites, without: west) == [.everything, .oldReads])
+    }
+
+    @Test("A holder that is cut off stops holding before the other site gets its lock", arguments: [false, true])
+    func sharedLock(_ readOnlyMode: Bool) {
+        var sites = Sites([[1, 2], [3]], readOnlyMode: readOnlyMode)
+        #expect(sites.create("/lock", .ephemeral, at: west) == true)
+        #expect(sites.heldSession(at: west) != nil)
+        sites.cutOff(west)
+        let isTaken = (0..<100).contains { _ in
+            sites.pass(milliseconds: 100)
+            return sites.create("/lock", .ephemeral, at: east)
+        }
+        #expect(isTaken)
+        #expect(sites.heldSession(at: west) == nil)
+        #expect(sites.violation == nil)
+    }
+
+    @Test("An ensemble of a site's own keeps its locks, and the copy that the other site has written")
+    func ownEnsemble() {
+        var sites = Sites([[], [1, 2, 3]])
+        #expect(sites.create("/copy", at: east) == true)
+        #expect(sites.create("/lock", .ephemeral, at: west) == true)
+        let holder = sites.heldSession(at: west)
+        #expect(holder != nil)
+        sites.cutOff(west)
+        for _ in 0..<60 {
+            sites.pass(milliseconds: 100)
+            #expect(sites.heldSession(at: west) == holder)
+        }
+        #expect(sites.create("/copy/newer", at: east) == false)
+        #expect(sites.create("/other-lock", .ephemeral, at: west) == true)
+        for path: NodePath in ["/lock", "/copy"] { #expect(sites.read(path, at: west) == true) }
+        #expect(sites.violation == nil)
+    }
+}

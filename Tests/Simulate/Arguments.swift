@@ -21,6 +21,10 @@ struct Arguments {
     var planted: String?
     /// Servers have small limits, and clients try them.
     var triesLimits = false
+    /// The ensemble grows and shrinks.
+    var resizes = false
+    /// Disks are damaged and replaced.
+    var damagesDisks = false
     /// Every step is checked against the model of ZAB.
     var checksSpecification = false
     /// The simulator's own judges are on.
@@ -49,6 +53,10 @@ struct Arguments {
                     hasJudges = false
                     rest.removeFirst()
                 }
+                continue
+            }
+            if name == "--resize" || name == "--damage" {
+                if name == "--resize" { resizes = true } else { damagesDisks = true }
                 continue
             }
             if name == "--limits" {
@@ -92,6 +100,10 @@ struct Arguments {
         }
         if !explored.isEmpty, wantsTable || !others.isEmpty {
             throw Mistake(message: "--explore goes only with --seconds and --planted NAME")
+        }
+        if resizes, servers != nil || observers != nil { throw Mistake(message: "--resize chooses the servers itself") }
+        if checksSpecification, resizes || damagesDisks {
+            throw Mistake(message: "the specification knows neither changes of the ensemble nor damaged disks")
         }
         if checksSpecification, servers == 1, observers ?? 0 == 0 {
             throw Mistake(message: "the specification knows no server that stands alone")
@@ -182,9 +194,13 @@ struct Arguments {
 
     private func options() -> @Sendable (UInt64) -> SimulationOptions {
         let (servers, observers, hasJudges) = (servers, observers, hasJudges)
+        // That bug shows only there.
+        let (resizes, damagesDisks) = (resizes, damagesDisks || planted == PlantedBug.votesWithEmptyDisk.rawValue)
         return { seed in
             var options = SimulationOptions.drawn(seed: seed)
             options.hasJudges = hasJudges
+            options.damagesDisks = damagesDisks
+            if resizes { options.resize() }
             if let servers {
                 options.servers = servers
                 options.observers = 0
@@ -203,6 +219,8 @@ struct Arguments {
         if let servers { command += " --servers \(servers)" }
         if let observers { command += " --observers \(observers)" }
         if let recipes { command += " --recipes \(Self.names(recipes))" }
+        if resizes { command += " --resize" }
+        if damagesDisks { command += " --damage" }
         if triesLimits { command += " --limits" }
         if checksSpecification { command += hasJudges ? " --specification" : " --specification only" }
         if let planted { command += " --planted \(planted)" }
@@ -221,7 +239,7 @@ struct Arguments {
           --seeds N        how many seeds of every profile (100; with --planted at most 400)
           --first S        the first one (1)
           --profile NAMES  only these kinds of faults: \(FaultProfile.all.map(\.name).joined(separator: ",")),leaders
-                           or damage; all: those that are named here; faults: all but none
+                           all: those but leaders; faults: all but none
           --servers N      voters, instead of what the seed says
           --observers K    observers, instead of what the seed says
           --jobs N         clusters at a time (as many as there are processors)
@@ -230,6 +248,8 @@ struct Arguments {
           --recipes        clients use recipes, instead of only reading and writing nodes
           --recipes NAMES  these recipes: \(RecipeFamily.allCases.map(\.rawValue).joined(separator: ","))
           --limits         servers take no more than some thousand bytes, some less than others, and clients try that
+          --resize         the ensemble grows from one voter to three and five, and shrinks to three
+          --damage         disks are damaged and replaced, besides the faults of the profile
           --specification  every step is also checked against the published model of ZAB
           --specification only
                            by nothing else; --planted then takes the bugs of consensus

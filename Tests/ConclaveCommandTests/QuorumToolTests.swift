@@ -143,14 +143,15 @@ struct QuorumToolTests {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try FileManager.default.createDirectory(atPath: directory + "/2/version-2", withIntermediateDirectories: true)
-        try "no number\n".write(toFile: directory + "/2/version-2/currentEpoch", atomically: true, encoding: .utf8)
+        // A damaged file would wait to be healed; a log with a wrong name keeps the server from starting.
+        try "no log\n".write(toFile: directory + "/2/version-2/log.01", atomically: true, encoding: .utf8)
         let (executable, errors) = (try #require(ToolFixture.executable), Lines())
         let context = ToolContext(
             console: Console(output: Lines(), errors: errors), environment: [:], executable: executable)
         let status = await Tool(context: context).run([
             "quorum", "--base-port", "0", "--servers", "2", "--data-dir", directory,
         ])
-        #expect(status == 1 && errors.text.contains("currentEpoch"), "\(errors.text)")
+        #expect(status == 1 && errors.text.contains("log.01"), "\(errors.text)")
         #expect(errors.text.contains("server 2 ended with status 1 before it served"))
     }
 }

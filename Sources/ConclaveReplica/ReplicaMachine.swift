@@ -56,7 +56,7 @@ package struct ReplicaMachine: Sendable {
     /// No configuration in force has listed this server yet. It must keep the list that a person has written: it could not
     /// start from one without itself.
     package internal(set) var isJoining: Bool
-    /// At a leader: what waits until that is in force.
+    /// At a leader: what waits until the pending configuration is in force.
     var behindChange: [Proposal] = []
     /// Whether a single voter may stand alone, which an ensemble must not shrink to.
     let standaloneEnabled: Bool

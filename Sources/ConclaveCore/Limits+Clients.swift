@@ -42,5 +42,5 @@ extension Limits {
         )
     ]
 
-    package static let all = ofServers + ofSecurity + ofClients
+    package static let all = ofServers + ofRecovery + ofSecurity + ofClients
 }

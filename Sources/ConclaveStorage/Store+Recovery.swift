@@ -222,14 +222,7 @@ extension Store {
     private mutating func rewrite(_ range: Range<Int64>, of path: String) throws(StorageError) {
         let file = try volume.openForWriting(path)
         defer { volume.close(file) }
-        var offset = range.lowerBound
-        while offset < range.upperBound {
-            var bytes: [UInt8] = []
-            let wanted = Int(min(range.upperBound - offset, 1 << 20))
-            guard try volume.read(file, at: offset, count: wanted, into: &bytes) > 0 else { return }
-            try volume.write(file, bytes.span, at: offset)
-            offset += Int64(bytes.count)
-        }
+        try volume.transfer(range, from: file, to: file)
     }
 
     private mutating func establish(_ recovered: inout Recovered, _ confirmed: Zxid?) throws(StorageError) {

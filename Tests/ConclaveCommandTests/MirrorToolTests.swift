@@ -138,12 +138,12 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A node that is no mirror is never written, and a copy of something else only on request")
+    @Test("A node that is not a mirror is never written, and a copy of something else only on request")
     func guards() async throws {
         try await withSites { east, west in
             try await east.user.ensurePath("/b")
             try await west.user.ensurePath("/own/copy/mine")
-            #expect(await once(east, west, "/own", "/a", "--adopt").errors.contains("/own exists and is no mirror"))
+            #expect(await once(east, west, "/own", "/a", "--adopt").errors.contains("/own exists and is not a mirror"))
             #expect(try await west.user.descendantCount(of: "/own") == 2)
             #expect(await once(east, west, "/m", "/a").status == 0)
             #expect(await once(east, west, "/m", "/b").errors.contains("/a would be removed"))

@@ -83,6 +83,29 @@ import Testing
         for path in disk.paths { #expect(started.store.disk.contents(of: path) == disk.contents(of: path)) }
     }
 
+    @Test("Wherever the disk fails while a log is mended, a server that starts whole stays whole")
+    func failedMending() throws {
+        var disk = try disk()
+        var donor = try Started(disk).store
+        let entries = Dictionary(uniqueKeysWithValues: try donor.entries(Self.zxids).map { ($0.zxid, $0.bytes) })
+        disk.flipBit(400, in: History.log(2 << 32 + 1))
+        let damaged = try Started(disk)
+        guard case .damaged(_, let holes) = damaged.found.soundness else { return #expect(Bool(false)) }
+        var outcomes: Set<Bool> = []
+        for step in 0..<12 {
+            var failing = damaged
+            failing.store.disk.failures = [damaged.store.disk.operationCount + step: .other(errno: 5)]
+            #expect(storageError { _ = try failing.store.fill(holes, with: entries, into: &failing.target) } != nil)
+            let next = try Started(failing.store.disk)
+            #expect(!next.store.disk.paths.contains { $0.hasSuffix(FileName.mending) })
+            outcomes.insert(next.hasEverything)
+            for survival in Survival.allCases where next.hasEverything {
+                #expect(try Started(next.store.disk.afterCrash(survival, seed: 1)).hasEverything, "step \(step)")
+            }
+        }
+        #expect(outcomes.count == 2)
+    }
+
     @Test("Files without the record open, and so do those on which a server without it has gone on")
     func otherServers() throws {
         var disk = try disk()

@@ -132,7 +132,7 @@ package enum MirrorTool: ToolCommand {
         }
         let limit = try arguments.duration(maximumLag)
         let node = try await ConnectionOptions.withClient(arguments, context) { try await $0.data(at: into) }
-        guard let status = MirrorStatus(node.bytes) else { throw ToolFailure("\(into) is no mirror") }
+        guard let status = MirrorStatus(node.bytes) else { throw ToolFailure("\(into) is not a mirror") }
         let now = SystemClock.wallTime()
         context.console.line(status.line(at: now))
         if let limit, status.lag(at: now).map({ $0 > limit }) ?? true {

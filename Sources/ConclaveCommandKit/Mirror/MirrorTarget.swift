@@ -37,7 +37,7 @@ struct MirrorTarget {
         }
         let node = try await client.data(at: into)
         guard let status = MirrorStatus(node.bytes) else {
-            throw ToolFailure("\(into) exists and is no mirror; choose a path that does not exist")
+            throw ToolFailure("\(into) exists and is not a mirror; choose a path that does not exist")
         }
         try accept(status)
         if let holder = try await client.exists(writer) {

@@ -8,14 +8,13 @@ package struct MirrorSettings: Sendable {
     /// Sorted; none lies below another.
     let roots: [NodePath]
     let access: MirrorAccess
-    package var limitBytes = 256 << 20
+    package var limitBytes = Limits.mirroredBytes.value
     /// How often both sides are read wholly: no watch tells of permissions, or of strangers who write the copy.
     package var compareEvery = Duration.seconds(60)
     /// Whether a copy of other subtrees, or of another ensemble, may be replaced.
     package var adopts = false
 
-    /// The largest node with its path. It leaves room for the rest of a request of the default size.
-    package static let nodeBytes = 1_040_000
+    package static let nodeBytes = Limits.mirroredNode.value
 
     package init(into: String, roots: [NodePath], access: MirrorAccess) {
         self.into = into

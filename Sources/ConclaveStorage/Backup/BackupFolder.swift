@@ -17,8 +17,6 @@ package struct BackupFolder<D: Disk> {
 
     private static var heading: String { "conclave-backup 1" }
     private static var catalogName: String { "catalog" }
-    /// Some 600,000 parts.
-    private static var catalogLimitBytes: Int { 64 << 20 }
 
     package init(_ path: String, disk: D) {
         self.path = path
@@ -92,7 +90,7 @@ package struct BackupFolder<D: Disk> {
     }
 
     private mutating func table(_ file: String, columns: Int) throws(StorageError) -> [[Int64]]? {
-        guard let bytes = try volume.readSmallFile(file, limit: Self.catalogLimitBytes) else { return nil }
+        guard let bytes = try volume.readSmallFile(file, limit: Limits.backupCatalog.value) else { return nil }
         let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         guard lines.first == Self.heading[...] else {
             throw StorageError(.unsupported, file: file, "expected \"\(Self.heading)\" in the first line")

@@ -27,6 +27,7 @@ struct DataDirectory: Sendable {
     func snapshotPath(_ name: String) -> String { PathText.join(snapshots, name) }
     func logPath(_ zxid: Zxid) -> String { PathText.join(logs, FileName.log(zxid)) }
     var confirmedPath: String { PathText.join(logs, FileName.confirmed) }
+    var mendingPath: String { PathText.join(logs, FileName.mending) }
 
     /// Makes what is missing, and refuses a layout that would hide files.
     func prepare<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) {
@@ -67,11 +68,12 @@ struct DataDirectory: Sendable {
         return names.compactMap(FileName.snapshot).sorted { ($1.zxid, $0.name.count) < ($0.zxid, $1.name.count) }
     }
 
-    /// Removes what a crash left of snapshots being written.
+    /// Removes what a crash left of snapshots being written, and of a log being mended.
     func removeTemporaries<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) {
         for name in try volume.list(snapshots)
         where name.hasPrefix("snapshot.") && name.hasSuffix(FileName.temporarySuffix) {
             try volume.remove(PathText.join(snapshots, name))
         }
+        if try volume.exists(mendingPath) { try volume.remove(mendingPath) }
     }
 }

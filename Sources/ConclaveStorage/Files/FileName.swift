@@ -10,7 +10,7 @@ import ConclaveCore
 /// <dataDir>/conclave.accept-loss     a person lets the server vote although it has lost data
 /// <dataLogDir>/initialize            an empty start is allowed
 /// <dataLogDir>/version-2/log.<zxid>
-/// <dataLogDir>/version-2/conclave.confirmed
+/// <dataLogDir>/version-2/conclave.confirmed, conclave.mending
 /// ```
 ///
 /// Zxids are lower-case hexadecimal without padding. A log is named after its first transaction, a snapshot after the last
@@ -29,6 +29,8 @@ package enum FileName {
     package static let healing = "conclave.healing"
     /// The folder of files that have been set aside.
     package static let damaged = "conclave.damaged"
+    /// The copy of a log that is being mended.
+    package static let mending = "conclave.mending"
     package static let acceptLoss = "conclave.accept-loss"
     /// Files with this ending are being written; a crash leaves them behind.
     package static let temporarySuffix = ".tmp"

@@ -99,6 +99,29 @@ struct Volume<D: Disk> {
         try synchronize(file)
     }
 
+    /// Copies the beginning of a file over whatever is at a path. The caller syncs and closes the copy.
+    mutating func copy(_ file: D.File, through end: Int64, to path: String) throws(StorageError) -> D.File {
+        if try exists(path) { try remove(path) }
+        let copy = try create(path)
+        do throws(StorageError) { try transfer(0..<end, from: file, to: copy) } catch {
+            close(copy)
+            throw error
+        }
+        return copy
+    }
+
+    /// Writes bytes of one file to the same place in another, or in itself.
+    mutating func transfer(_ range: Range<Int64>, from source: D.File, to target: D.File) throws(StorageError) {
+        var offset = range.lowerBound
+        while offset < range.upperBound {
+            var bytes: [UInt8] = []
+            let wanted = Int(min(range.upperBound - offset, 1 << 20))
+            guard try read(source, at: offset, count: wanted, into: &bytes) > 0 else { return }
+            try write(target, bytes.span, at: offset)
+            offset += Int64(bytes.count)
+        }
+    }
+
     /// Reads a small file; `nil` if there is none. Longer ones are an error.
     mutating func readSmallFile(_ path: String, limit: Int = 4096) throws(StorageError) -> [UInt8]? {
         guard try exists(path) else { return nil }

@@ -11,9 +11,8 @@ struct LogSurvey {
         var before: Zxid?
     }
 
-    /// In one file. More is no accident that single entries mend.
-    static let gapLimit = 100
-    static let gapBytes: Int64 = 4 << 20
+    static let gapLimit = Limits.damagedStretches.value
+    static let gapBytes = Int64(Limits.damagedStretch.value)
 
     private(set) var gaps: [Gap] = []
     /// Where the wanted entries are.

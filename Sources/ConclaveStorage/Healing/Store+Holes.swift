@@ -3,11 +3,19 @@ import ConclaveWire
 
 /// Damaged bytes of a log, and the transactions that stood there.
 package struct LogHole: Equatable, Sendable {
+    typealias Patch = (offset: Int64, bytes: [UInt8])
+
     let file: Zxid
     let bytes: Range<Int64>
     package let zxids: [Zxid]
 
     package var byteCount: Int { Int(bytes.upperBound - bytes.lowerBound) }
+
+    /// `nil` if the entries do not fit.
+    func patch(of entries: [Zxid: [UInt8]]) -> Patch? {
+        let filling = (bytes.lowerBound == 0 ? LogFormat.header : []) + zxids.flatMap { entries[$0] ?? [] }
+        return filling.count == byteCount ? (bytes.lowerBound, filling) : nil
+    }
 }
 
 /// Mending logs entry by entry, for when no quorum of whole servers is left.
@@ -17,9 +25,6 @@ package struct LogHole: Equatable, Sendable {
 ///
 /// Source: Alagappan et al., Protocol-Aware Recovery (FAST 2018).
 extension Store {
-    /// How much a server fetches in this way.
-    private static var holeLimitBytes: Int { 16 << 20 }
-
     /// In the logs behind the snapshot with which the recovery has failed.
     mutating func findHoles() throws(StorageError) -> [LogHole] {
         guard let base = newestSnapshot else { return [] }
@@ -38,7 +43,7 @@ extension Store {
                 let last = if let next { joints.predecessor(of: next) } else { confirmed }
                 guard let zxids = zxids(in: gap, of: files[index], through: last) else { continue }
                 holes.append(LogHole(file: files[index], bytes: gap.bytes, zxids: zxids))
-                guard holes.reduce(0, { $0 + $1.byteCount }) <= Self.holeLimitBytes else { return [] }
+                guard holes.reduce(0, { $0 + $1.byteCount }) <= Limits.repairedBytes.value else { return [] }
             }
         }
         return holes
@@ -95,16 +100,23 @@ extension Store {
         try begin(in: nil)
         do throws(StorageError) {
             guard case .damaged(let server) = state else { throw StorageError(.misuse, "nothing is damaged") }
-            for hole in holes {
-                let bytes =
-                    (hole.bytes.lowerBound == 0 ? LogFormat.header : []) + hole.zxids.flatMap { entries[$0] ?? [] }
-                guard bytes.count == hole.byteCount else { continue }
-                let file = try volume.openForWriting(directory.logPath(hole.file))
-                defer { volume.close(file) }
-                try volume.write(file, bytes.span, at: hole.bytes.lowerBound)
-                try volume.synchronize(file)
+            for file in Set(holes.map(\.file)).sorted() {
+                let patches = holes.filter { $0.file == file }.compactMap { $0.patch(of: entries) }
+                if !patches.isEmpty { try mend(file, with: patches) }
             }
             return try examine(server, into: &target)
         } catch { throw fail(error) }
+    }
+
+    /// A mended copy replaces the log. Mended in place, it would look whole after a sync that failed, until the power fails.
+    private mutating func mend(_ name: Zxid, with patches: [LogHole.Patch]) throws(StorageError) {
+        let log = try volume.open(directory.logPath(name))
+        defer { volume.close(log) }
+        let copy = try volume.copy(log, through: try volume.size(of: log), to: directory.mendingPath)
+        defer { volume.close(copy) }
+        for (offset, bytes) in patches { try volume.write(copy, bytes.span, at: offset) }
+        try volume.synchronize(copy)
+        try volume.rename(directory.mendingPath, to: directory.logPath(name))
+        try volume.synchronizeDirectory(directory.logs)
     }
 }

@@ -67,15 +67,8 @@ extension Store {
         var window = reader.window
         let size = try window.endOfNonZero(in: reader.offset..<window.size, &volume)
         guard size > reader.offset else { return }
-        let copyPath = PathText.join(aside, FileName.log(name))
-        if try volume.exists(copyPath) { try volume.remove(copyPath) }
-        let copy = try volume.create(copyPath)
+        let copy = try volume.copy(file, through: size, to: PathText.join(aside, FileName.log(name)))
         defer { volume.close(copy) }
-        for offset in stride(from: 0, to: size, by: FileWindow<D>.pieceBytes) {
-            let count = min(Int(size - offset), FileWindow<D>.pieceBytes)
-            guard let piece = try window.load(offset, count, &volume) else { break }
-            try volume.write(copy, window.buffer.span.extracting(piece), at: offset)
-        }
         try volume.synchronize(copy)
         try volume.synchronizeDirectory(aside)
         try volume.truncate(file, to: reader.offset)

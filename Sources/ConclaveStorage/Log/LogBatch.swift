@@ -63,7 +63,7 @@ package struct LogBatch: Sendable {
             firstZxid = zxid
         } else if firstGap == nil, !lastZxid.isFollowed(by: zxid) {
             firstGap = zxid
-        } else if zxid.counter == 1 {
+        } else if zxid.counter == 1, firstGap == nil {
             joints.append(.init(epoch: zxid.epoch, before: lastZxid))
         }
         lastZxid = zxid

@@ -24,7 +24,8 @@ package enum RepairMessage: Equatable, Sendable {
 
     package static let countLimit = 1_000
     /// What the entries of one message may take.
-    package static let entryBytes = ElectionNotification.maximumBytes - 44 - 12 * countLimit
+    package static let entryBytes = min(
+        Limits.repairedEntry.value, ElectionNotification.maximumBytes - 44 - 12 * countLimit)
     private static let (wantedKind, foundKind, paddingBytes) = (Int32(100), Int32(101), 36)
 
     package var frame: [UInt8] {

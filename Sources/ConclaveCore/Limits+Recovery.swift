@@ -1,0 +1,37 @@
+extension Limits {
+    private static let needsLeader = "The server heals only from a leader."
+
+    package static let repairedEntry = Limit(
+        "log entry that is repaired without a leader", 500 << 10, .bytes, beyond: needsLeader,
+        reason: "It has to fit into one message of an election.")
+
+    package static let damagedStretch = Limit(
+        "damaged stretch of a log", 4 << 20, .bytes, beyond: needsLeader,
+        reason: "The next whole entry is searched byte by byte.")
+
+    package static let damagedStretches = Limit(
+        "damaged stretches in one log", 100, .items, beyond: needsLeader,
+        reason: "More are a sign of a disk that has to be replaced.")
+
+    package static let repairedBytes = Limit(
+        "damaged stretches of all logs together", 16 << 20, .bytes, beyond: needsLeader,
+        reason: "The entries wait in memory until they are written.")
+
+    package static let backupCatalog = Limit(
+        "catalog of a backup", 64 << 20, .bytes, beyond: "The backup cannot be opened. `--keep` removes old parts.",
+        reason: "Room for about 600,000 snapshots and logs.")
+
+    package static let mirroredBytes = Limit(
+        "subtrees of a mirror", 256 << 20, .bytes, setting: "--max-size", beyond: "The mirror ends.",
+        reason: "It keeps them in memory, twice during a comparison.")
+
+    package static let mirroredNode = Limit(
+        "mirrored node, with its path and its readers", 1_040_000, .bytes,
+        beyond: "The mirror warns, and leaves it out with all below it.",
+        reason: "It has to fit into a request of the default size.")
+
+    static let ofRecovery: [(title: String, limits: [Limit])] = [
+        ("Repair without a leader", [repairedEntry, damagedStretch, damagedStretches, repairedBytes]),
+        ("Backups and mirrors", [backupCatalog, mirroredBytes, mirroredNode]),
+    ]
+}

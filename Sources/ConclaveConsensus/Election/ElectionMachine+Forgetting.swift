@@ -29,7 +29,7 @@ extension ElectionMachine {
     /// Takes from a voter's message what matters to a server that is not whole.
     mutating func weigh(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         guard memory != .whole, isVoter(server) else { return }
-        if notification.state != .leading, !modest.contains(server) { modest.append(server) }
+        if notification.state != .leading, !knownNotToLead.contains(server) { knownNotToLead.append(server) }
         // Only a server that has served stands aside.
         let hasHistory = notification.peerEpoch > 0 || notification.leader == Vote.none.leader
         // Of two voters each has everything that was acknowledged.
@@ -49,7 +49,7 @@ extension ElectionMachine {
         let end = (firstStart ?? now).advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.initMilliseconds / 10)
         guard isVoter(options.myID), now < end,
-            let unheard = voters.first(where: { $0 != options.myID && $0 != leader && !modest.contains($0) })
+            let unheard = voters.first(where: { $0 != options.myID && $0 != leader && !knownNotToLead.contains($0) })
         else { return true }
         if isKnownUnreachable(unheard), !exchange(&hasToldOfWaiting, with: true) {
             let text =

@@ -78,7 +78,7 @@ package struct ElectionMachine: Sendable {
     /// Counts from the next start of an election.
     package var memory = Memory.whole
     /// Voters that were heard not to lead, while this server was not whole.
-    var modest: [ServerID] = []
+    var knownNotToLead: [ServerID] = []
     private(set) var firstStart: Instant?
     var hasToldOfWaiting = false
 

@@ -68,7 +68,7 @@ extension LeaderMachine {
     }
 
     /// Counts a row of acknowledgements at once: the proposals of a batch are committed, told and applied together.
-    mutating func countAcknowledgements(of slot: Int, now: Instant) {
+    mutating func commitAfterAcknowledgements(of slot: Int, now: Instant) {
         guard exchange(&learners[slot].hasUncounted, with: false) else { return }
         // What was logged before the new epoch was adopted does not count yet: after a crash the learner would stand for its
         // old epoch, and lose against servers that never saw the proposal.

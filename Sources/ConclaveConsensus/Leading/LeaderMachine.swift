@@ -189,13 +189,13 @@ package struct LeaderMachine: Sendable {
         while phase != .steppedDown, learners[slot].stage != .closed {
             do throws(QuorumPacketError) {
                 guard let packet = try learners[slot].decoder.next() else { break }
-                if packet.kind != .ack { countAcknowledgements(of: slot, now: now) }
+                if packet.kind != .ack { commitAfterAcknowledgements(of: slot, now: now) }
                 handle(packet, from: slot, now: now)
             } catch {
                 drop(slot, .badPacket(error.description))
             }
         }
-        countAcknowledgements(of: slot, now: now)
+        commitAfterAcknowledgements(of: slot, now: now)
         sweep()
     }
 

@@ -81,7 +81,12 @@ package struct QuorumPacket: Equatable, Sendable {
     package static func encode(
         _ kind: Kind, zxid: Zxid, data: [UInt8]? = nil, identities: [Identity]? = nil, into writer: inout ByteWriter
     ) {
-        writer.writeWords((kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord))
+        let (type, upper, lower) = (kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord)
+        // Acknowledgements and commits, which are most packets, in one step.
+        if data == nil, identities == nil {
+            return writer.writeWords((type, upper, lower, Int32(-1).word, Int32(-1).word))
+        }
+        writer.writeWords((type, upper, lower))
         writer.writeBuffer(data)
         if let identities {
             writer.writeIdentities(identities)

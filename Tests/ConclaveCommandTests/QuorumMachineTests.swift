@@ -34,6 +34,22 @@ struct QuorumMachineTests {
 
     // MARK: Starting
 
+    @Test("Damage is shown, and a start that cannot heal fails with the server's advice")
+    func damage() {
+        let call = "2026-11-21 10:17:34.802 error: cannot get its data: run this"
+        var machine = QuorumMachine(plan(2), restarts: false)
+        for id in 1...2 { machine.started(id, process: Int32(100 + id), now: at(0)) }
+        machine.wrote(2, "2026-11-21 10:17:04.802 warning: has found damage: log.1")
+        #expect(machine.takeActions().last == .warn("server 2 has found damage: log.1"))
+        machine.wrote(2, call)
+        for id in 1...2 { machine.ended(id, ended, lastLines: [], now: at(1)) }
+        #expect(machine.takeActions().last == .finish(failure: "server 2 cannot get its data: run this"))
+
+        machine = running()
+        machine.wrote(1, call)
+        #expect(machine.takeActions() == [.warn("server 1 cannot get its data: run this")])
+    }
+
     @Test("All are started; when the last one serves, that is announced once")
     func start() {
         var machine = QuorumMachine(plan(2, 1), restarts: false)

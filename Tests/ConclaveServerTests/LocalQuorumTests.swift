@@ -63,6 +63,18 @@ struct LocalQuorumTests {
         }
     }
 
+    @Test("A start on files that cannot heal fails, and says what to do")
+    func cannotHeal() async throws {
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        try await withQuorum(servers: 2, dataDirectory: directory) { _ in }
+        try FileManager.default.removeItem(atPath: directory + "/2/version-2/currentEpoch")
+        let error = await #expect(throws: ZooKeeperError.self) {
+            try await LocalQuorum.start(servers: 2, dataDirectory: directory) { $0.ensemble?.initLimitTicks = 10 }
+        }
+        #expect(error?.code == .storageFailure && error?.description.contains("/2/conclave.accept-loss") == true)
+    }
+
     @Test("What cannot be is refused")
     func refusals() async throws {
         for (servers, observers) in [(0, 0), (1, -1), (LocalQuorum.maximumServers, 1)] {

@@ -104,6 +104,10 @@ package struct QuorumMachine: Sendable {
         } else if line.endsInNumber(after: "leads epoch ") {
             leader = id
             tell("server \(id) leads")
+        } else if let text = line.message(beginning: "has found damage") {
+            warn("server \(id) \(text)")
+        } else if let text = line.message(beginning: "cannot get its data") {
+            if phase == .starting { fail("server \(id) \(text)") } else { warn("server \(id) \(text)") }
         }
     }
 
@@ -235,6 +239,11 @@ package struct QuorumMachine: Sendable {
 extension String {
     /// What stands behind a word at the beginning.
     fileprivate func rest(after word: String) -> Substring? { hasPrefix(word) ? dropFirst(word.count) : nil }
+
+    /// What stands behind date, time and level in a line of a server's log, if it begins so.
+    fileprivate func message(beginning words: String) -> Substring? {
+        split(separator: " ", maxSplits: 3).dropFirst(3).first { $0.hasPrefix(words) }
+    }
 
     /// Whether it ends with a word and a number.
     fileprivate func endsInNumber(after word: String) -> Bool {

@@ -55,6 +55,12 @@ extension ServerEvent.Kind {
     public static let stopped = Self(rawValue: "stopped")
     /// The disk has failed, and the server has ended. Nothing follows.
     public static let failed = Self(rawValue: "failed")
+    /// The server's files are damaged or gone. It has no vote until the others have brought it up to date.
+    public static let healing = Self(rawValue: "healing")
+    /// The server has its data back, and votes again.
+    public static let healed = Self(rawValue: "healed")
+    /// The others cannot heal the server. The message says what to do, and comes again every minute.
+    public static let cannotHeal = Self(rawValue: "cannotHeal")
     /// A snapshot is on the disk.
     public static let snapshotWritten = Self(rawValue: "snapshotWritten")
     /// A sync of the transaction log took longer than it should.

@@ -60,7 +60,7 @@ extension ReplicaMachine {
     }
 
     private mutating func awaitHealing(_ level: EventLevel, _ reason: String) {
-        note(level, reason + "; it has no vote until the others have brought it up to date")
+        note(level, reason + "; it has no vote until the others have brought it up to date", .healing)
         healing.nextCall = now.advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.syncMilliseconds)
     }
@@ -83,7 +83,7 @@ extension ReplicaMachine {
             .error,
             "cannot get its data: the other servers have no leader without it. Start those that are down. If their data are "
                 + "gone too, acknowledged writes may be lost. To go on without those, run this and restart the server: "
-                + healing.lastResort)
+                + healing.lastResort, .cannotHeal)
     }
 
     // MARK: From a leader
@@ -104,7 +104,7 @@ extension ReplicaMachine {
     mutating func savedEpoch(isCurrent: Bool) {
         if healing.soundness == .empty { become(.whole) }
         guard isCurrent, isHealing else { return }
-        note(.info, "has all its data, and counts from now on")
+        note(.info, "has all its data, and counts from now on", .healed)
         become(.whole)
         // The leader was lost meanwhile, and the election has begun without this server's vote.
         if phase == .looking, decision == nil { look() }
@@ -170,7 +170,7 @@ extension ReplicaMachine {
             return note(.warning, "the entries of the others do not mend its files: \(error.withoutAdvice)")
         }
         for warning in data.recovered.warnings { note(.warning, warning) }
-        note(.info, "has mended its log; entries from other servers: \(count)")
+        note(.info, "has mended its log; entries from other servers: \(count)", .healed)
         (acceptedEpoch, currentEpoch) = (data.epochs.accepted, data.epochs.current)
         server.replace(tree)
         position(at: tree.lastProcessed)

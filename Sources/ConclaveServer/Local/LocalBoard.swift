@@ -11,6 +11,8 @@ final class LocalBoard: Sendable {
         /// Pairs of servers that are cut off from each other, the lower id first.
         var cuts: Set<Cut> = []
         var isStopped = false
+        /// Of a server that cannot heal although it reaches all others; until a server starts or leads.
+        var callForHelp: ServerEvent?
         /// Grows with every change.
         fileprivate(set) var serial: UInt64 = 0
         /// Fired with the next change.
@@ -50,7 +52,14 @@ final class LocalBoard: Sendable {
         change { state in
             guard let index = state.index(of: id) else { return }
             state.members[index].role = role
-            if role == .leader { state.members[index].leadsSince = state.serial }
+            if role == .leader { (state.members[index].leadsSince, state.callForHelp) = (state.serial, nil) }
+        }
+    }
+
+    func hear(_ event: ServerEvent) {
+        guard event.kind == .cannotHeal else { return }
+        change { state in
+            if state.cuts.isEmpty, state.members.allSatisfy(\.isRunning) { state.callForHelp = event }
         }
     }
 

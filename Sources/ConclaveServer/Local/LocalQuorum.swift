@@ -147,10 +147,12 @@ public final class LocalQuorum: Sendable {
     /// Returns when every server that runs, and does not stand still, serves clients, and all of them follow one leader. Without
     /// a quorum that is never.
     ///
-    /// - Throws: `.cancelled`; the error that ended a server, as ``ZooKeeperServer/untilStopped()``.
+    /// - Throws: `.cancelled`; the error that ended a server, as ``ZooKeeperServer/untilStopped()``; `.storageFailure` if
+    ///   so many servers have lost data that they cannot heal.
     public func untilServing() async throws(ZooKeeperError) {
         while true {
-            let seen = try await board.until { state -> LocalBoard.State? in
+            let seen = try await board.until { state throws(ZooKeeperError) -> LocalBoard.State? in
+                if let call = state.callForHelp { throw ZooKeeperError(.storageFailure, message: call.description) }
                 let running = state.members.filter(\.isRunning)
                 let isReady = running.allSatisfy(\.serves) && running.count(where: \.leads) == 1
                 return isReady || running.isEmpty || running.contains { $0.role == nil } ? state : nil
@@ -213,6 +215,7 @@ public final class LocalQuorum: Sendable {
                 throw ZooKeeperError(.badArguments, message: "server \(id) runs already, or the quorum was stopped")
             }
             state.members[index].phase = .starting
+            state.callForHelp = nil
             state.members[index].role = ServingRole.none
             return (state.members[index], state.severedPorts(of: id))
         }
@@ -260,6 +263,10 @@ public final class LocalQuorum: Sendable {
         modes.apply(to: &settings)
         configuration.ensemble = settings
         configure(&configuration)
+        configuration.onEvent = { [board, listener = configuration.onEvent] event in
+            listener?(event)
+            board.hear(event)
+        }
         configuration.clientAddress = ServerConfiguration.loopback
         configuration.clientPort = Int(member.ports.clients.number)
         configuration.ensemble?.configuration = ensemble

@@ -20,6 +20,9 @@ def elect(ensemble, wanted):
         ensemble.start(3)
     else:
         ensemble.start(1, 3)
+        # It has to have taken part: with an empty disk it would have no vote.
+        ensemble.start(2)
+        ensemble.kill(2)
         session = ensemble.session(1)
         for number in range(3):
             expect_equal(session.ask(CREATE, create_(f"/before-{number}", b""))[0], 0, "a create")
@@ -63,6 +66,13 @@ def fresh(client):
         # It answers a sync at once, perhaps before it has applied what others already have, but writes in their order.
         code(client.delete, "/no-such-node")
     return client
+
+
+def catch_up(ensemble, id_, connection):
+    """As `fresh`, for a plain connection to this server."""
+    expect_equal(connection.call(SYNC, string_("/")).error, 0, "sync")
+    if ensemble[id_].kind == "apache" and ensemble.role(id_) == "leader":
+        connection.call(DELETE, path_version_("/no-such-node"))
 
 
 def through(client, other, base, root):
@@ -182,7 +192,7 @@ def moving(ensemble, root, refusals=(-118, "closed")):
     for id_ in places:
         connection = reattach(ensemble, id_, left)
         expect_equal((connection.negotiated, connection.session), (20_000, session), f"the session at server {id_}")
-        expect_equal(connection.call(SYNC, string_("/")).error, 0, "sync")
+        catch_up(ensemble, id_, connection)
         error, value = connection.ask(GET_CHILDREN, path_watch_(root))
         expect_equal((error, value), (0, ([f"e{n}" for n in range(made)],)), f"ephemeral nodes at server {id_}")
         expect_equal(connection.ask(CREATE, create_(f"{root}/e{made}", flags=1))[0], 0, "another ephemeral node")
@@ -207,7 +217,7 @@ def moving(ensemble, root, refusals=(-118, "closed")):
     observer = ensemble.session(2)
     expect_equal(len(observer.ask(GET_CHILDREN, path_watch_(root))[1][0]), made, "ephemeral nodes before the end")
     left.close_session()
-    observer.call(SYNC, string_("/"))
+    catch_up(ensemble, 2, observer)
     expect_equal(observer.ask(GET_CHILDREN, path_watch_(root))[1], ([],), "ephemeral nodes after the end")
     observer.close_session()
 

@@ -27,7 +27,7 @@ def check():
                               + open(output, errors="replace").read()[-6000:])
         output = open(output, errors="replace").read()
         found = re.search(r"Test run with (\d+) tests? .*passed", output)
-        lines = [line for line in output.splitlines() if "✘" in line or "error:" in line]
+        lines = re.findall(r"^.*(?:✘|error:).*(?:\n↳.*)*", output, re.MULTILINE)
         expect(process.returncode == 0 and found, "swift test failed:\n" + "\n".join(lines[-40:] or [output[-3000:]]))
         expect(int(found.group(1)) > 0, "no test was run")
         # The tests really talked to this server.

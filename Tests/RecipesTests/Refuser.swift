@@ -116,6 +116,7 @@ extension Refuser.State {
     private static func kind(of request: ClientRequest) -> String {
         func parent(_ path: NodePath) -> String { path.parent?.text ?? "/" }
         return switch request {
+        case .create(let create) where create.operation == .createContainer: "make \(create.path.text)"
         case .create(let create): "create below \(parent(create.path))"
         case .delete(let path, _): "delete \(path.text)"
         case .setData(let path, _, _): "set below \(parent(path))"

@@ -25,8 +25,8 @@ struct RefusalTests {
         }
     }
 
-    /// For calls that wait for somebody who does not come.
-    private static let moment = Duration.milliseconds(20)
+    /// For calls that wait for somebody who does not come. Long enough to get to their last request.
+    private static let moment = Duration.milliseconds(300)
 
     private static func busy(_ client: ZooKeeperClient, _ path: String) async throws {
         _ = try await client.ensurePath(path)

@@ -61,8 +61,9 @@ struct FanOut {
     private func collect(_ lanes: [Lane], _ poller: inout SystemPoller, events: Bool) throws {
         var missing = lanes.count
         while missing > 0 {
-            try poller.wait(until: SystemClock.now().advanced(byMilliseconds: 30_000))
-            guard poller.eventCount > 0 else { throw LoadError("fanout: \(missing) watchers wait for 30 s") }
+            guard try poller.hasEvents(withinMilliseconds: 30_000) else {
+                throw LoadError("fanout: \(missing) watchers wait for 30 s")
+            }
             for index in 0..<poller.eventCount {
                 let lane = lanes[Int(poller.event(at: index).key)]
                 try lane.receive { payload in

@@ -49,8 +49,7 @@ package struct Fill {
             if lane.interest != interest {
                 try poller.update(lane.socket.descriptor, key: 0, from: interest, to: lane.interest)
             }
-            try poller.wait(until: SystemClock.now().advanced(byMilliseconds: 30_000))
-            guard poller.eventCount > 0 else { throw LoadError("fill: no answer for 30 s") }
+            guard try poller.hasEvents(withinMilliseconds: 30_000) else { throw LoadError("fill: no answer for 30 s") }
             let received = SystemClock.now().nanoseconds
             try lane.receive { payload in
                 let error = ReplyFields(payload).error

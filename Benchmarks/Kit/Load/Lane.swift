@@ -284,8 +284,9 @@ final class Lane {
         defer { poller.close() }
         if case .inProgress = try socket.connect(to: address) {
             try poller.add(socket.descriptor, key: 0, interest: .writable)
-            try poller.wait(until: SystemClock.now().advanced(byMilliseconds: 10_000))
-            guard poller.eventCount > 0 else { throw LoadError("no connection to \(address) within 10 s") }
+            guard try poller.hasEvents(withinMilliseconds: 10_000) else {
+                throw LoadError("no connection to \(address) within 10 s")
+            }
             try socket.finishConnecting()
         }
         try socket.setNoDelay()
@@ -295,8 +296,9 @@ final class Lane {
         var poller = try SystemPoller()
         defer { poller.close() }
         try poller.add(socket.descriptor, key: 0, interest: interest)
-        try poller.wait(until: SystemClock.now().advanced(byMilliseconds: patienceMilliseconds))
-        guard poller.eventCount > 0 else { throw LoadError("no answer within \(patienceMilliseconds) ms") }
+        guard try poller.hasEvents(withinMilliseconds: patienceMilliseconds) else {
+            throw LoadError("no answer within \(patienceMilliseconds) ms")
+        }
     }
 
     func sendWaiting() throws {

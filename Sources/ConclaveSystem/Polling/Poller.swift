@@ -54,7 +54,7 @@ package protocol Poller: ~Copyable {
     ) throws(SystemError)
     /// Must come before the descriptor is closed.
     mutating func remove(_ descriptor: FileDescriptor, interest: Interest)
-    /// Waits until something is ready, somebody calls ``wake()`` or the moment has come (on the clock that counts
+    /// Waits until something is ready, somebody uses the ``waker`` or the moment has come (on the clock that counts
     /// suspend); does not wait at all for a moment in the past. May return early and without events.
     mutating func wait(until deadline: Instant) throws(SystemError)
     /// How many events the last wait found; at most ``maximumEvents``.

@@ -1,0 +1,16 @@
+import BenchmarkKit
+import ConclaveCore
+import ConclaveSystem
+import Testing
+
+struct PatienceTests {
+    @Test("A wait that ends early is not taken for a server's silence")
+    func early() throws {
+        var poller = try SystemPoller()
+        defer { poller.close() }
+        let begin = SystemClock.now()
+        poller.waker.signal()
+        let hasEvents = try poller.hasEvents(withinMilliseconds: 20)
+        #expect(!hasEvents && SystemClock.now().milliseconds(since: begin) >= 20)
+    }
+}

@@ -71,6 +71,41 @@ struct HungLeaderTests {
         #expect(ring.roles == roles)
     }
 
+    /// The servers come to their next beat only after each of these times, of which some wait this share for a processor.
+    private func starve(_ ids: [ServerID], _ gaps: [Int64], percent: Int64 = 99, _ ring: inout ReplicaRing) {
+        for gap in gaps {
+            ring.freeze(milliseconds: gap)
+            for id in ids { ring.processorWaits[id, default: 0] += gap * percent / 100 }
+            ring.advance(milliseconds: 0)
+        }
+    }
+
+    @Test("A leader that gets just enough processor time for its heartbeats gives way")
+    func starved() throws {
+        var (ring, leader, followers) = try ReplicaRing.beating()
+        starve([leader], [220, 220, 220, 220], &ring)
+        ring.advance(milliseconds: 100)
+        #expect(followers.contains(try #require(ring.leader)) && ring.hasSaid(leader, "processor"))
+    }
+
+    @Test("Much work, a busy machine, short waits and one long wait cost no leader its office")
+    func notStarved() throws {
+        var (ring, leader, _) = try ReplicaRing.beating()
+        let (roles, many) = (ring.roles, [Int64](repeating: 300, count: 20))
+        for (gaps, percent) in [(many, Int64(0)), (many, 90), ([250, 250], 100), ([5_000], 100)] {
+            starve([leader], gaps, percent: percent, &ring)
+            ring.advance(milliseconds: 300)
+        }
+        #expect(ring.roles == roles)
+    }
+
+    @Test("Servers that all starve change their leader once")
+    func allStarved() throws {
+        var (ring, _, _) = try ReplicaRing.beating()
+        starve(ring.ids, .init(repeating: 200, count: 100), &ring)
+        #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 2 })
+    }
+
     @Test("A leader that the others need stays although its last follower is silent")
     func needed() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()

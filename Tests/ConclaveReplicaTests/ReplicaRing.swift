@@ -29,6 +29,8 @@ struct ReplicaRing {
     private var received: [ConnectionID: FrameDecoder] = [:]
     /// Nothing that servers say to elect somebody arrives.
     var isElectionSilent = false
+    /// For how many milliseconds each server has waited for a processor.
+    var processorWaits: [ServerID: Int64] = [:]
     /// Servers that nothing reaches, and those that reach nobody; their connections stay open. What was sent waits.
     private var deaf: Set<ServerID> = []
     private var mute: Set<ServerID> = []
@@ -196,6 +198,8 @@ struct ReplicaRing {
             let next = nodes.map(\.nextDeadline).min() ?? .distantFuture
             now = max(now, min(next, end))
             for index in nodes.indices where nodes[index].nextDeadline <= now {
+                let waited = processorWaits[nodes[index].options.myID, default: 0]
+                nodes[index].weighProcessor(now: now) { waited }
                 nodes[index].handle(.tick, at: moment)
             }
             settle()

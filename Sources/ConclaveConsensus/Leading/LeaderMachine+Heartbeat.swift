@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Heartbeats: followers notice by them that their leader hangs, and a leader that its ears or its disk have failed.
+/// Heartbeats: followers notice by them that their leader hangs, and a leader that its network, disk or processor has failed.
 extension LeaderMachine {
     struct Heartbeat: Sendable {
         var next = Instant.start
@@ -8,9 +8,17 @@ extension LeaderMachine {
         var synced = Zxid.zero
         /// Beats in a row at which the own disk had not got on, although those of a quorum had.
         var stalled = 0
+        var starvation = Starvation()
     }
 
     var nextBeat: Instant { phase >= .leading && options.beatMilliseconds > 0 ? heartbeat.next : .distantFuture }
+
+    /// To be called before a tick.
+    /// - Parameter waitedMilliseconds: for how long the thread has waited for a processor so far; asked once for each beat.
+    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+        guard now >= nextBeat, let waited = waitedMilliseconds() else { return }
+        heartbeat.starvation.beat(now: now, waitedMilliseconds: waited)
+    }
 
     /// - Parameter limit: how many beats a fault may last.
     mutating func beat(now: Instant, limit: Int) {
@@ -29,6 +37,8 @@ extension LeaderMachine {
             giveWay("the disk has not synced for \(time) ms, while those of the others have")
         } else if !hearsQuorum(within: limit) {
             giveWay("no quorum was heard for \(time) ms")
+        } else if heartbeat.starvation.milliseconds > time / 4 * 3 {
+            giveWay("it got hardly any processor time for \(heartbeat.starvation.milliseconds) ms")
         }
     }
 

@@ -12,6 +12,11 @@ extension ReplicaMachine {
         order(chore: .readHistory(historyQuestions.removeFirst()))
     }
 
+    /// To be called before a tick, where the system tells for how long the thread has waited for a processor.
+    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+        leader?.weighProcessor(now: now, waitedMilliseconds)
+    }
+
     /// The turn of a leader.
     /// - Returns: whether something was done.
     mutating func lead() -> Bool {

@@ -274,7 +274,9 @@ final class ServerDriver {
         let token = loop.schedule(at: deadline) { [weak self] in
             guard let self else { return }
             timer = nil
-            replica.handle(.tick, at: exactMoment)
+            let moment = exactMoment
+            replica.weighProcessor(now: moment.now, ProcessStatistics.threadWaitMilliseconds)
+            replica.handle(.tick, at: moment)
         }
         timer = (token, deadline)
     }

@@ -79,8 +79,20 @@ package struct ProcessStatistics: Equatable, Sendable {
     }
 
     private static func residentBytes() -> Int? {
+        // Pages: size, resident, shared ...
+        secondNumber(in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
+    }
+
+    /// For how long the calling thread has been ready and not run. Only Linux tells.
+    ///
+    /// Source: Linux, Documentation/scheduler/sched-stats.rst.
+    package static func threadWaitMilliseconds() -> Int64? {
+        secondNumber(in: "/proc/thread-self/schedstat").map { $0 / 1_000_000 }
+    }
+
+    private static func secondNumber(in path: String) -> Int64? {
         #if os(Linux)
-        let number = open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
+        let number = open(path, O_RDONLY | O_CLOEXEC)
         guard number >= 0 else { return nil }
         let file = FileDescriptor(rawValue: number)
         defer { file.close() }
@@ -88,10 +100,7 @@ package struct ProcessStatistics: Equatable, Sendable {
             guard case .bytes(let count) = file.read(into: buffer) else { return "" }
             return String(decoding: buffer[..<count], as: UTF8.self)
         }
-        // Pages: size, resident, shared ...
-        let fields = text.split(separator: " ")
-        guard fields.count > 1, let pages = Int(fields[1]) else { return nil }
-        return pages * Int(sysconf(Int32(_SC_PAGESIZE)))
+        return text.split(separator: " ").dropFirst().first.flatMap { Int64($0) }
         #else
         return nil
         #endif

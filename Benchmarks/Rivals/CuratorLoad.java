@@ -155,13 +155,16 @@ public final class CuratorLoad {
         List<Double> times = new ArrayList<>();
         for (int round = 0; round <= 10; round++) {
             String path = folder + "/barrier-" + round;
-            CountDownLatch start = new CountDownLatch(1);
+            CountDownLatch start = new CountDownLatch(1), inside = new CountDownLatch(count);
             List<Future<?>> members = new ArrayList<>();
             for (CuratorFramework client : clients) {
                 DistributedDoubleBarrier barrier = new DistributedDoubleBarrier(client, path, count);
                 members.add(threads.submit(() -> {
                     start.await();
                     barrier.enter();
+                    // Curator's enter() waits for ever if it is woken before it counts, and others have left by then.
+                    inside.countDown();
+                    inside.await();
                     barrier.leave();
                     return null;
                 }));

@@ -31,14 +31,17 @@ public final class EnsembleClient: SessionSource {
 
     private let servers: String
     private let runtime: @Sendable () -> any ClientRuntime
+    /// Locked once for all sessions.
+    private let sessionFile: SessionFile?
     private let state: Mutex<State>
 
-    /// A client of these servers. Does not wait, and does not look for them yet.
+    /// A client of these servers. Does not wait, and does not look for them yet, except to end the session that a dead process
+    /// has left in the options' `sessionFile`.
     ///
     /// - Parameters:
     ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
     ///   - options: those of each session.
-    /// - Throws: `badArguments` for what cannot be a connect string or options.
+    /// - Throws: `badArguments` for what cannot be a connect string or options, and for a session file that is in use.
     public convenience init(
         connectingTo servers: String, options: ZooKeeperClient.Options = .init()
     ) throws(ZooKeeperError) {
@@ -57,6 +60,10 @@ public final class EnsembleClient: SessionSource {
         options.tls?.loaded = source
         self.servers = servers
         self.runtime = runtime
+        sessionFile = try options.sessionFile.map { path throws(ZooKeeperError) in
+            try SessionFile(path, servers: servers)
+        }
+        sessionFile?.endPredecessor(through: SessionAccess(servers: servers, options: options), resumed: options.resume)
         state = Mutex(State(options: options))
     }
 
@@ -70,7 +77,7 @@ public final class EnsembleClient: SessionSource {
             do throws(ZooKeeperError) {
                 session = try ZooKeeperClient(
                     connectingTo: servers, options: state.options, on: runtime(),
-                    isInOutage: state.session?.driver.hasJustGivenUp ?? false)
+                    isInOutage: state.session?.driver.hasJustGivenUp ?? false, sharedFile: sessionFile)
             } catch {
                 preconditionFailure("connect string and options were good before: \(error)")
             }
@@ -148,6 +155,7 @@ public final class EnsembleClient: SessionSource {
             return state.session
         }
         await session?.close()
+        sessionFile?.release()
         // One that had given up before would go on saying that nobody can be reached.
         if session?.driver.overError(attempted: "close", path: nil).code == .unreachable {
             state.withLock { $0.session = nil }

@@ -35,18 +35,35 @@ public final class ZooKeeperClient: Sendable {
     /// What recipes remember for as long as the session lasts.
     package let locals = SessionLocals()
 
+    /// How another client reaches this session.
+    package let access: SessionAccess
+
+    /// The session file, unless that belongs to an ``EnsembleClient``.
+    private let ownFile: SessionFile?
+
     /// Begins to connect; requests wait until there is a session.
     ///
-    /// - Parameter isInOutage: whether the servers are known to be away.
+    /// - Parameters:
+    ///   - isInOutage: whether the servers are known to be away.
+    ///   - sharedFile: the options' session file, if the caller keeps it locked for one session after the other.
     package init(
-        connectingTo servers: String, options: Options, on runtime: any ClientRuntime, isInOutage: Bool = false
+        connectingTo servers: String, options: Options, on runtime: any ClientRuntime, isInOutage: Bool = false,
+        sharedFile: SessionFile? = nil
     ) throws(ZooKeeperError) {
-        driver = try SessionDriver(options, servers: servers, runtime: runtime)
+        var ownFile: SessionFile?
+        if sharedFile == nil, let path = options.sessionFile { ownFile = try SessionFile(path, servers: servers) }
+        driver = try SessionDriver(options, servers: servers, runtime: runtime, sessionFile: sharedFile ?? ownFile)
+        self.ownFile = ownFile
+        access = SessionAccess(servers: servers, options: options)
+        ownFile?.endPredecessor(through: access, resumed: options.resume)
         if isInOutage { driver.beginOutage() }
         driver.start()
     }
 
-    deinit { driver.closeInBackground() }
+    deinit {
+        driver.closeInBackground()
+        if let ownFile { driver.isOver.observe { ownFile.release() } }
+    }
 
     /// Connects and waits for the session.
     ///
@@ -67,7 +84,13 @@ public final class ZooKeeperClient: Sendable {
         to servers: String, options: Options, on runtime: any ClientRuntime
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
         let client = try ZooKeeperClient(connectingTo: servers, options: options, on: runtime)
-        try await client.waitUntilConnected("connect to \(servers)")
+        do {
+            try await client.waitUntilConnected("connect to \(servers)")
+        } catch {
+            // The caller may try again at once, and nobody has used this session.
+            client.ownFile?.release()
+            throw error
+        }
         return client
     }
 
@@ -98,16 +121,14 @@ public final class ZooKeeperClient: Sendable {
     public func close() async {
         await scopes.drain(within: sessionTimeout, on: runtime)
         await driver.close()
+        ownFile?.release()
     }
 
     /// The session. Changes only for a client that began at a read-only server, when it finds one with a quorum.
     public var sessionID: SessionID { driver.identity.session }
 
     /// What another client needs to go on with this session.
-    public var ticket: SessionTicket {
-        let identity = driver.identity
-        return SessionTicket(session: identity.session, password: identity.password)
-    }
+    public var ticket: SessionTicket { driver.ticket }
 
     /// The servers end the session after this much silence: the value that they have chosen.
     public var sessionTimeout: Duration { .milliseconds(driver.timeoutMilliseconds) }

@@ -22,13 +22,15 @@ struct OptionsTests {
 
     @Test("The complete form sets every property")
     func complete() {
-        let options = Options(
+        var options = Options(
             tls: .init(), sessionTimeout: .seconds(1), connectTimeout: .seconds(2),
             credentials: [.digest(user: "a", password: "b")], defaultACL: .readOnly, allowsReadOnly: true,
             holdMargin: .seconds(3),
             maximumFrameBytes: 4_000, maximumAnswerBytes: 5_000, maximumUnreadEventBytes: 6_000,
             requestTimeout: .seconds(7), maximumPendingRequests: 8,
             resume: SessionTicket(session: .none, password: []), instruments: Recorder())
+        // Released initialisers keep their signatures.
+        options.sessionFile = "/run/shop/session"
         let (plain, chosen) = (Mirror(reflecting: Options()), Mirror(reflecting: options))
         #expect(plain.children.count == chosen.children.count)
         for (one, other) in zip(plain.children, chosen.children) {

@@ -7,10 +7,17 @@ extension SessionDriver {
     /// for long.
     private static let roundsPerSender = 16
 
+    var ticket: SessionTicket {
+        let identity = identity
+        return SessionTicket(session: identity.session, password: identity.password)
+    }
+
     /// Sends until there is nothing left. Any thread.
     func send(_ first: consuming SendJob) {
         var job = first
         for _ in 0..<Self.roundsPerSender {
+            // Before the first request of a session leaves, so before it can own a node.
+            sessionFile?.record(ticket)
             let result = job.connection.send(job.bytes, from: job.offset)
             switch state.withLock({ $0.finished(job, result) }) {
             case .done: return

@@ -17,6 +17,7 @@ package final class SessionDriver: Sendable {
     /// `nil` for connections without TLS.
     let tls: TLSSource?
     let kerberos: KerberosLogin?
+    let sessionFile: SessionFile?
     let state: Mutex<DriverState>
     /// Fired when the session is over.
     let isOver = OneShot<Void>()
@@ -38,10 +39,11 @@ package final class SessionDriver: Sendable {
     let teller: EventTeller<ClientEvent>?
 
     init(
-        _ options: ZooKeeperClient.Options, servers: String, runtime: any ClientRuntime
+        _ options: ZooKeeperClient.Options, servers: String, runtime: any ClientRuntime, sessionFile: SessionFile?
     ) throws(ZooKeeperError) {
         let (servers, session) = (try ConnectString(servers), try options.sessionOptions())
         self.runtime = runtime
+        self.sessionFile = sessionFile
         unreadEventBytes = options.maximumUnreadEventBytes
         defaultACL = options.defaultACL
         connectTimeout = options.connectTimeout

@@ -63,6 +63,20 @@ extension ZooKeeperClient {
         public var maximumPendingRequests: Int = Limits.clientRequests.value
         /// A session to go on with instead of a new one.
         public var resume: SessionTicket?
+        /// The path of a file by which a restarted process ends the session of its dead predecessor at once, so that its locks are
+        /// free before the session's timeout. Default: none.
+        ///
+        /// The client makes the file (mode 0600) in a directory that exists, locks it until it is closed or dropped, and keeps the
+        /// ticket of its present session in it. The next client that gets the lock ends that session in the background; if it
+        /// cannot, the session expires as usual. Lock delays apply. Nothing is ended if the file is a copy or damaged, or was written
+        /// before the machine started or for other servers.
+        ///
+        /// Give each client a file of its own, on a local file system. Do not use it if the session's work goes on in other
+        /// processes: the lock proves only the death of this one.
+        ///
+        /// Making the client throws `badArguments` with the path if a living client has the file, also a paused one, and for a
+        /// symbolic link, a file of another user or a file with other content.
+        public var sessionFile: String?
         /// Hears what the client does, for logs, metrics and traces; several are one as ``JoinedInstruments``. Default: nobody
         /// does, and it costs nothing.
         public var instruments: (any ClientInstruments)?
@@ -76,7 +90,7 @@ extension ZooKeeperClient {
             self.credentials = credentials
         }
 
-        /// Everything but TLS; what is left out has its default. Each parameter is the property of the same name.
+        /// Everything but TLS and ``sessionFile``; what is left out has its default. Each parameter is the property of the same name.
         public init(
             sessionTimeout: Duration = .seconds(10),
             connectTimeout: Duration = .seconds(15),

@@ -1,0 +1,246 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import Foundation
+import TestLanes
+import Testing
+
+/// A path for a session file, gone with the test.
+private final class Place: Sendable {
+    private let directory: TemporaryDirectory
+    let path: String
+
+    init() throws {
+        directory = try TemporaryDirectory(prefix: "conclave-test")
+        path = directory.path + "/session"
+    }
+
+    deinit { directory.remove() }
+
+    var options: ZooKeeperClient.Options {
+        var options = ZooKeeperClient.Options()
+        options.sessionFile = path
+        return options
+    }
+
+    func read() throws -> [UInt8] { try PrivateFile.read(path, limitBytes: 4_096) }
+
+    /// In place: the file stays the same one.
+    func write(_ bytes: [UInt8]) throws {
+        let file = try LockedFile(path)
+        defer { file.close() }
+        try file.replace(with: bytes)
+    }
+
+    /// Leaves the file as a process does that is killed.
+    func leave(_ ticket: SessionTicket, servers: String = "zk", boot: [UInt8]? = LockedFile.bootID) throws {
+        let file = try SessionFile(path, servers: servers, boot: boot)
+        file.record(ticket)
+        let bytes = try read()
+        file.release()
+        try write(bytes)
+    }
+
+    /// The session that the next client would end.
+    func predecessor(servers: String = "zk", boot: [UInt8]? = LockedFile.bootID) throws -> SessionTicket? {
+        let file = try SessionFile(path, servers: servers, boot: boot)
+        defer { file.release() }
+        return file.predecessor
+    }
+
+    /// Why no client can have it.
+    func refusal() -> String {
+        do {
+            try SessionFile(path, servers: "zk").release()
+            return ""
+        } catch {
+            return error.code == .badArguments && error.message.contains(path) ? error.message : "wrong: \(error)"
+        }
+    }
+}
+
+@Suite("What a session file proves")
+struct SessionFileTests {
+    private let ticket = SessionTicket(session: SessionID(rawValue: 0x10), password: [UInt8](1...16))
+    private let place: Place
+
+    init() throws { place = try Place() }
+
+    @Test("The ticket of a dead process is found, also after a start that has got no session")
+    func found() throws {
+        try place.leave(ticket, servers: "a:1,b:2/shop")
+        #expect(try place.predecessor(servers: "a:1,b:2/shop") == ticket)
+        #expect(try place.predecessor(servers: "b:2,a:1") == ticket)
+    }
+
+    @Test("A ticket of another boot, of an unknown boot or for other servers is not believed")
+    func elsewhere() throws {
+        try place.leave(ticket, boot: [1])
+        #expect(try place.predecessor(boot: [2]) == nil)
+        #expect(try place.predecessor(servers: "other", boot: [1]) == nil)
+        #expect(try place.predecessor(boot: [1]) == ticket)
+        try place.leave(ticket, boot: nil)
+        #expect(try place.predecessor(boot: nil) == nil)
+    }
+
+    @Test("The file of a living client is refused; its copy is not believed, not even in its place")
+    func copies() throws {
+        let (living, other) = (try SessionFile(place.path, servers: "zk"), try Place())
+        defer { living.release() }
+        living.record(ticket)
+        #expect(place.refusal().contains("still alive"))
+        let bytes = try place.read()
+        try other.write(bytes)
+        #expect(try other.predecessor() == nil)
+        try FileManager.default.removeItem(atPath: place.path)
+        try place.write(bytes)
+        #expect(try place.predecessor() == nil)
+    }
+
+    @Test("A record that is cut anywhere, or zeroed, is not believed and does not stop a start")
+    func torn() throws {
+        try place.leave(ticket)
+        let bytes = try place.read()
+        for content in bytes.indices.map({ Array(bytes[..<$0]) }) + [bytes.map { _ in 0 }] {
+            try place.write(content)
+            #expect(try place.predecessor() == nil)
+        }
+    }
+
+    @Test("A record has its magic word and version, and no bit of it can flip unnoticed")
+    func format() {
+        let record = SessionRecord(origin: [UInt8](1...32), ticket: ticket)
+        #expect(record.bytes.starts(with: Array("conclave-session".utf8) + [0, 0, 0, 1]) && record.bytes.count == 84)
+        #expect(SessionRecord(record.bytes) == record)
+        for bit in 0..<record.bytes.count * 8 {
+            var bytes = record.bytes
+            bytes[bit / 8] ^= 1 << UInt8(bit % 8)
+            #expect(SessionRecord(bytes) == nil)
+        }
+    }
+
+    @Test("A file that others could write is not believed, and is private afterwards")
+    func mode() throws {
+        try place.leave(ticket)
+        try #require(chmod(place.path, 0o666) == 0)
+        #expect(try place.predecessor() == nil)
+        #expect(PrivateFile.stamp(place.path)?.isPublic == false)
+    }
+
+    @Test("A link, a pipe and a file with other content are refused and stay as they are")
+    func strangers() throws {
+        let (link, pipe) = (try Place(), try Place())
+        try place.write(Array("port=80".utf8))
+        try #require(symlink(place.path, link.path) == 0 && mkfifo(pipe.path, 0o600) == 0)
+        #expect(link.refusal().contains("symbolic link") && pipe.refusal().contains("regular file"))
+        #expect(place.refusal().contains("other content"))
+        #expect(try place.read() == Array("port=80".utf8))
+    }
+
+    @Test("The file of another user is refused", .enabled(if: geteuid() == 0))
+    func otherUser() throws {
+        try place.leave(ticket)
+        try #require(chown(place.path, 1, 1) == 0)
+        #expect(place.refusal().contains("of this user"))
+    }
+}
+
+@Suite("Clients with a session file", .onServer, .live)
+struct SessionFileClientTests {
+    private let place: Place
+
+    init() throws { place = try Place() }
+
+    /// A session that outlasts the test unless somebody closes it, and whose client never comes back.
+    private func deadSession(at servers: String, owning path: String) async throws -> SessionTicket {
+        let dead = try await ZooKeeperClient.connect(to: servers, options: .init(sessionTimeout: .seconds(40)))
+        try await dead.create(path, [], mode: .ephemeral)
+        dead.runtime.submit { dead.driver.loopEnded() }
+        for await _ in dead.states {}
+        return dead.ticket
+    }
+
+    @Test("Both kinds of client end the session of a dead predecessor", arguments: [false, true])
+    func ends(isEnsemble: Bool) async throws {
+        try await withClient { observer, servers in
+            try place.leave(try await deadSession(at: servers, owning: "/held"), servers: servers)
+            let (_, gone) = try await observer.watchData(at: "/held")
+            let start = ContinuousClock.now
+            if isEnsemble {
+                try await withEnsembleClient(connectingTo: servers, options: place.options) { _ in
+                    _ = try await gone.fired()
+                }
+            } else {
+                try await withZooKeeperClient(connectedTo: servers, options: place.options) { _ in
+                    _ = try await gone.fired()
+                }
+            }
+            #expect(ContinuousClock.now - start < .seconds(30))
+        }
+    }
+
+    @Test("The ticket is there when the session owns a node; a second client is refused; a close leaves nothing")
+    func living() async throws {
+        try await withClient { _, servers in
+            let client = try await ZooKeeperClient.connect(to: servers, options: place.options)
+            try await client.create("/held", [], mode: .ephemeral)
+            #expect(SessionRecord(try place.read())?.ticket == client.ticket)
+            #expect(PrivateFile.stamp(place.path)?.isPublic == false)
+            let error = await #expect(throws: ZooKeeperError.self) {
+                _ = try await ZooKeeperClient.connect(to: servers, options: place.options)
+            }
+            #expect(error?.message.contains(place.path) == true)
+            #expect(try await client.exists("/held") != nil)
+            await client.close()
+            #expect(try place.read() == [] && place.refusal() == "")
+        }
+    }
+
+    @Test("The sessions of an ensemble client share one lock, and the file has the present one")
+    func successive() async throws {
+        let ensemble = try EnsembleClient(connectingTo: LiveServer.servers, options: place.options)
+        for _ in 0..<2 {
+            #expect(place.refusal().contains("still alive"))
+            let session = ensemble.session
+            _ = try await session.exists("/")
+            #expect(SessionRecord(try place.read())?.ticket == session.ticket)
+            await session.close()
+        }
+        await ensemble.close()
+        #expect(try place.read() == [] && place.refusal() == "")
+    }
+
+    @Test("A predecessor that has expired does not disturb the start, and one that is resumed goes on")
+    func expiredAndResumed() async throws {
+        try await withClient { _, servers in
+            try place.leave(
+                SessionTicket(session: SessionID(rawValue: 0x10), password: [UInt8](1...16)), servers: servers)
+            try await withZooKeeperClient(connectedTo: servers, options: place.options) { _ = try await $0.exists("/") }
+            var options = place.options
+            let ticket = try await deadSession(at: servers, owning: "/held")
+            options.resume = ticket
+            try place.leave(ticket, servers: servers)
+            try await withZooKeeperClient(connectedTo: servers, options: options) { client in
+                try await client.create("/more", [], mode: .ephemeral)
+                let held = try await client.exists("/held")
+                #expect(held != nil)
+            }
+        }
+    }
+
+    @Test("A start that finds no server lets go of the file and keeps the predecessor's ticket")
+    func unreachable() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        server.refuse(true)
+        let ticket = SessionTicket(session: FakeServer.session, password: FakeServer.password)
+        try place.leave(ticket, servers: server.connectString)
+        var options = place.options
+        options.connectTimeout = .milliseconds(50)
+        let error = await #expect(throws: ZooKeeperError.self) {
+            _ = try await ZooKeeperClient.connect(to: server.connectString, options: options)
+        }
+        #expect(error?.code == .unreachable)
+        #expect(try place.predecessor(servers: server.connectString) == ticket)
+    }
+}

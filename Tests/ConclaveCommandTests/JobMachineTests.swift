@@ -99,7 +99,7 @@ struct JobMachineTests {
             .signal(15), .stop(graceMilliseconds: .max), .started(4_711), .failed(2), .exited(255), .signalled(9),
             .over,
             .stop(graceMilliseconds: 0), .exited(-1), .terminateAt(.init(at(7))), .killAt(.init(at(1 << 40 - 1))),
-            .overdue,
+            .overdue, .will(.min), .will(-1), .dismissed,
         ]
         var buffer: [UInt8] = []
         var received: [JobMessage] = []
@@ -108,7 +108,7 @@ struct JobMachineTests {
             received += JobMessage.take(from: &buffer)
         }
         #expect(received == all && buffer.isEmpty)
-        #expect(JobMessage([0, 0, 0, 0, 0]) == nil && JobMessage([11, 0, 0, 0, 0]) == nil && JobMessage([7]) == nil)
+        #expect(JobMessage([0, 0, 0, 0, 0]) == nil && JobMessage([13, 0, 0, 0, 0]) == nil && JobMessage([7]) == nil)
     }
 }
 

@@ -101,7 +101,7 @@ package enum AgreeTool: ToolCommand {
         let service = ServiceClient(arguments, context)
         try await service.run { client in
             let participant = CommandParticipant(
-                words: words, grace: grace, client: client, service: service,
+                words: words, grace: grace, isAlone: jobs == 1, client: client, service: service,
                 context: context)
             try await Agreement<[UInt8]>(client, at: path).participate(as: name, participant, concurrency: jobs)
         }

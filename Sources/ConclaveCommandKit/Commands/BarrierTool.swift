@@ -149,7 +149,8 @@ package enum BarrierTool: ToolCommand {
             "waiting at \(wanted.path): \(try await barrier.members()) of \(count) are there"
         }
         let ending = try await Job.run(
-            wanted.words, context, environment: context.environment, patience: client.sessionTimeout / 3
+            wanted.words, context, environment: context.environment, patience: client.sessionTimeout / 3,
+            will: SessionWill(client)
         ) { await $0.ending() }
         try await line.during({ try await member.leave(timeout: wanted.timeout) }) {
             "waiting at \(wanted.path): \(try await barrier.members()) have not left"

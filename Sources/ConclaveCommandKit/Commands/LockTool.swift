@@ -104,9 +104,10 @@ package enum LockTool: ToolCommand {
             return try await ConnectionOptions.withClient(arguments, context, within: limit) { client in
                 let grant = try await acquire(path, client, arguments, context, left(of: limit, since: start))
                 let end = ContinuousClock.now + least
-                let command = HeldCommand(
+                var command = HeldCommand(
                     words: arguments.command ?? [], path: path, token: grant.token, grace: grace, client: client,
                     lockDelay: delay)
+                command.keptUntil = SystemClock.now().advanced(by: least)
                 return try await run(command, while: grant, isRevocable: arguments.has(revocable), context) { result in
                     guard case .ended = result, least > .zero else { return }
                     await keep(grant, at: path, until: end, arguments, context)

@@ -5,6 +5,8 @@ import Recipes
 struct CommandParticipant: AgreementParticipant {
     let words: [String]
     let grace: Duration
+    /// Whether only one command runs at a time. A guard knows nothing of other jobs, so only then may it close the session.
+    let isAlone: Bool
     let client: EnsembleClient
     let service: ServiceClient
     let context: ToolContext
@@ -27,7 +29,7 @@ struct CommandParticipant: AgreementParticipant {
         do {
             job = try await Job.start(
                 words, environment: environment, input: change.value, tool: context.executable,
-                patience: hold.patience, hold: hold)
+                patience: hold.patience, hold: hold, will: isAlone ? SessionWill(hold.client) : nil)
         } catch {
             throw CommandFailure(error)
         }

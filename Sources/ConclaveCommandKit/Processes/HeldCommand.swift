@@ -25,6 +25,8 @@ package struct HeldCommand: Sendable {
     let isContended: Bool
     /// What the command reads as its standard input; `nil` for that of this process.
     let input: [UInt8]?
+    /// Until when the hold is to outlast the job, also if this process dies.
+    var keptUntil = Instant.start
 
     package init(
         words: [String], path: String, token: FencingToken, grace: Duration, client: ZooKeeperClient,
@@ -50,7 +52,8 @@ package struct HeldCommand: Sendable {
         environment["CONCLAVE_LOCK_PATH"] = path
         if isContended { HeldAbove.add(hold.client.sessionID, path, to: &environment) }
         return try await Job.run(
-            words, context, environment: environment, input: input, patience: hold.patience, hold: hold
+            words, context, environment: environment, input: input, patience: hold.patience, hold: hold,
+            will: SessionWill(hold.client, notBefore: keptUntil)
         ) { job in
             await attend(job, context, lost: lost, revoked: revoked)
         }

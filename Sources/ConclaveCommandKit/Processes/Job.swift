@@ -63,9 +63,10 @@ package final class Job: Sendable {
     ///   - tool: the path of this tool, which is started once more as the guard.
     ///   - patience: how long the job gets to end by itself if this process dies.
     ///   - hold: the job is stopped before this session's hold window closes.
+    ///   - will: the session that the guard closes after the job if this process dies.
     package static func start(
         _ words: [String], environment: [String: String], input: [UInt8]? = nil, tool: String?, patience: Duration,
-        hold: JobHold? = nil
+        hold: JobHold? = nil, will: SessionWill? = nil
     ) async throws(ToolFailure) -> Job {
         guard let name = words.first else { throw ToolFailure("no command to run") }
         guard let tool else {
@@ -94,7 +95,8 @@ package final class Job: Sendable {
                 // The reader may block.
                 try near.descriptor.setNonBlocking(false)
                 // Before the job exists: this process may be stopped at any moment.
-                if let window { try near.descriptor.writeAll(window.deadlines.orders.flatMap(\.bytes)) }
+                let orders = (window?.deadlines.orders ?? []) + (will?.orders ?? [])
+                try near.descriptor.writeAll(orders.flatMap(\.bytes))
                 job = Job(guardian: try spawn.start(), channel: near.descriptor)
             } catch {
                 near.descriptor.close()
@@ -151,8 +153,8 @@ package final class Job: Sendable {
 
     private func tell(_ order: JobMessage) {
         isOpen.withLock { isOpen in
-            // Fails when the job is over, or its guard has gone, which the thread notices.
-            if isOpen { try? channel.writeAll(order.bytes) }
+            // Fails when the job is over, or its guard has gone, which the thread notices. Five bytes are not split.
+            if isOpen { _ = Socket(channel).send(order.bytes, from: 0) }
         }
     }
 
@@ -172,9 +174,11 @@ package final class Job: Sendable {
                 case .started(let id): process = id
                 case .exited(let status): ending = .exited(status)
                 case .signalled(let signal): ending = .signalled(signal)
-                case .over: isOver = true
+                case .over:
+                    isOver = true
+                    tell(.dismissed)
                 case .overdue: overdue.fire(true)
-                case .failed, .signal, .stop, .terminateAt, .killAt: break
+                case .failed, .signal, .stop, .terminateAt, .killAt, .will, .dismissed: break
                 }
                 started.fire(report)
                 if let ending { command.fire(ending) }

@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import Synchronization
@@ -11,7 +12,8 @@ import Darwin
 #endif
 
 /// The process between this tool and a command that it runs. It knows when the last program of the job has ended, and
-/// ends them all when the tool dies, however it dies (`kill -9`, out of memory).
+/// ends them all when the tool dies, however it dies (`kill -9`, out of memory). Then it closes the tool's session, if
+/// ``WillMachine`` allows that.
 ///
 /// ```
 /// conclave lock ──socket── job-guard ── nightly.sh ── import.py
@@ -23,6 +25,9 @@ package enum JobGuard {
     /// What it is called in lists of processes: not like the tool, so that `killall -9 conclave` leaves it to do its
     /// work.
     package static let name = "job-guard"
+
+    /// The guard ends so long after it has begun to close a session, whatever it waits for: a key file may be a pipe.
+    private static let closingLimitMilliseconds = 10_000
 
     /// What the tool tells its guard on the command line, before the program and its words.
     struct Settings {
@@ -62,7 +67,7 @@ package enum JobGuard {
 
     /// Whether this process was started as a guard, and then is one until the job is over.
     /// - Returns: its exit status; `nil` if the command line asks for something else.
-    package static func runIfAsked() -> Int32? {
+    package static func runIfAsked() async -> Int32? {
         let arguments = ProcessEnvironment.arguments
         guard let settings = Settings(arguments) else { return nil }
         let words = ProcessEnvironment.words(Array(arguments.dropFirst(Settings.count)))
@@ -70,12 +75,24 @@ package enum JobGuard {
             words[0], Array(words.dropFirst()), environment: ProcessEnvironment.entries(of: ProcessEnvironment.all))
         spawn.group = settings.sharesGroup ? .existing(settings.outerGroup) : .own
         do {
-            try GuardedJob(settings, spawn)?.attend()
+            if let will = try GuardedJob(settings, spawn)?.attend() { try await closeSession(will) }
             return ExitCode.success
         } catch {
             try? FileDescriptor.standardError.writeAll(Array("\(name): \(error)\n".utf8))
             return ExitCode.failed
         }
+    }
+
+    private static func closeSession(_ will: SessionWill) async throws(SystemError) {
+        _ = try ThreadHandle(name: "limit") {
+            ThreadHandle.pause(milliseconds: closingLimitMilliseconds)
+            _exit(ExitCode.unreachable)
+        }
+        // Whoever reads the tool's error output to its end must not wait for the servers.
+        let nothing = try FileDescriptor.reserve()
+        dup2(nothing.rawValue, 2)
+        nothing.close()
+        await will.access.end(will.ticket)
     }
 }
 
@@ -85,6 +102,7 @@ private final class GuardedJob {
     private let command: Int32
     private var roster: JobRoster
     private var machine: JobMachine
+    private var will = WillMachine()
     private var received: [UInt8] = []
 
     /// Starts the command; `nil` if it cannot be run, which has been reported then.
@@ -124,12 +142,13 @@ private final class GuardedJob {
     }
 
     /// Returns when the job is over; ends it if it cannot be attended to.
-    func attend() throws(SystemError) {
+    /// - Returns: the session that is to be closed now.
+    func attend() throws(SystemError) -> SessionWill? {
         do {
             try leaveFiles()
-            try followJob()
+            return try followJob()
         } catch {
-            perform([.kill])
+            if !machine.isOver { perform([.kill]) }
             throw error
         }
     }
@@ -142,7 +161,7 @@ private final class GuardedJob {
         nothing.close()
     }
 
-    private func followJob() throws(SystemError) {
+    private func followJob() throws(SystemError) -> SessionWill? {
         let ends = EndBox()
         var poller = try SystemPoller()
         defer { poller.close() }
@@ -158,8 +177,18 @@ private final class GuardedJob {
                 if id < 0 { return }
             }
         }
-        while !machine.isOver {
-            try poller.wait(until: machine.deadline)
+        while true {
+            var deadline = machine.deadline
+            if machine.isOver {
+                // Without adoption nobody can tell that all of the job has gone.
+                guard roster.adoptsOrphans else { return nil }
+                switch will.verdict(now: SystemClock.now()) {
+                case .wait(let moment): deadline = moment
+                case .leave: return nil
+                case .close(let will): return will
+                }
+            }
+            try poller.wait(until: deadline)
             for end in ends.take() { perform(ended(end)) }
             for index in 0..<poller.eventCount where poller.event(at: index).key == 0 {
                 if !listen() { poller.remove(settings.channel, interest: .readable) }
@@ -170,7 +199,11 @@ private final class GuardedJob {
 
     private func ended(_ end: (id: Int32, status: Int32)?) -> [JobMachine.Action] {
         let now = SystemClock.now()
-        guard let end else { return roster.adoptsOrphans ? machine.nobodyIsLeft() : machine.otherEnded(now: now) }
+        guard let end else {
+            guard roster.adoptsOrphans else { return machine.otherEnded(now: now) }
+            will.childrenGone()
+            return machine.nobodyIsLeft()
+        }
         guard end.id == command else { return machine.otherEnded(now: now) }
         roster.commandEnded()
         let signal = end.status & 0x7F
@@ -184,13 +217,18 @@ private final class GuardedJob {
         switch result {
         case .bytes(let count) where count > 0:
             received += buffer[..<count]
-            for order in JobMessage.take(from: &received) { perform(machine.told(order, now: SystemClock.now())) }
+            for order in JobMessage.take(from: &received) {
+                will.told(order)
+                if !machine.isOver { perform(machine.told(order, now: SystemClock.now())) }
+            }
             return true
         case .wouldBlock: return true
-        case .bytes, .failed:
-            perform(machine.toolGone(now: SystemClock.now()))
-            return false
+        // A tool that dies with unread reports resets the connection.
+        case .bytes, .failed(.connectionReset): will.toolDied(now: SystemClock.now())
+        case .failed: will.channelFailed()
         }
+        if !machine.isOver { perform(machine.toolGone(now: SystemClock.now())) }
+        return false
     }
 
     private func perform(_ actions: [JobMachine.Action]) {

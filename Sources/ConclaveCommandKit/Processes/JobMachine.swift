@@ -91,7 +91,7 @@ package struct JobMachine: Sendable {
         case .stop(let milliseconds): return stop(within: Int64(milliseconds), now: now)
         case .terminateAt(let time): limits.terminateAt = time.instant(near: now)
         case .killAt(let time): limits.killAt = time.instant(near: now)
-        case .started, .failed, .exited, .signalled, .over, .overdue: break
+        case .will, .dismissed, .started, .failed, .exited, .signalled, .over, .overdue: break
         }
         return []
     }

@@ -25,6 +25,10 @@ package enum JobMessage: Equatable, Sendable {
     case terminateAt(Time)
     /// The same for SIGKILL.
     case killAt(Time)
+    /// The next four bytes of the ``SessionWill``.
+    case will(Int32)
+    /// The tool has heard that the job is over, and sees to its session by itself.
+    case dismissed
 
     // Reports.
     /// The job is being stopped because its deadline has passed.
@@ -55,6 +59,8 @@ package enum JobMessage: Equatable, Sendable {
             case .terminateAt(let time): (8, time.bits)
             case .killAt(let time): (9, time.bits)
             case .overdue: (10, 0)
+            case .will(let word): (11, word)
+            case .dismissed: (12, 0)
             }
         return [kind] + (0..<4).map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
     }
@@ -74,6 +80,8 @@ package enum JobMessage: Equatable, Sendable {
         case 8: self = .terminateAt(Time(bits: number))
         case 9: self = .killAt(Time(bits: number))
         case 10: self = .overdue
+        case 11: self = .will(number)
+        case 12: self = .dismissed
         default: return nil
         }
     }

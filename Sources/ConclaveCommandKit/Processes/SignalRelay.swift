@@ -43,13 +43,14 @@ extension Job {
     /// - Parameter body: must not return before the job is over.
     static func run<R>(
         _ words: [String], _ context: ToolContext, environment: [String: String], input: [UInt8]? = nil,
-        patience: Duration, hold: JobHold? = nil, _ body: (Job) async throws -> R
+        patience: Duration, hold: JobHold? = nil, will: SessionWill?, _ body: (Job) async throws -> R
     ) async throws -> R {
         let relay = SignalRelay()
         return try await context.interrupts.handled(by: relay.take) {
             try Task.checkCancellation()
             let job = try await start(
-                words, environment: environment, input: input, tool: context.executable, patience: patience, hold: hold)
+                words, environment: environment, input: input, tool: context.executable, patience: patience, hold: hold,
+                will: will)
             relay.attach(job)
             return try await body(job)
         }

@@ -24,7 +24,7 @@ package enum ToolProcess {
             exit(ExitCode.failed)
         }
         let words = Array(arguments.dropFirst())
-        if let status = JobGuard.runIfAsked() ?? GuardedExec.run(words) { exit(status) }
+        if let status = await JobGuard.runIfAsked() ?? GuardedExec.run(words) { exit(status) }
         Signals.ignoreBrokenPipe()
         let interrupts = Interrupts { signal in
             TerminalMode.restore()

@@ -1,0 +1,90 @@
+import ConclaveClient
+import ConclaveCore
+
+/// What the guard of a job needs to close the session of a tool that has died.
+///
+/// It has secrets, so it travels only through the socket between the two, and no message shows it.
+package struct SessionWill: Sendable {
+    /// A longer one is not sent, and the session ends by its timeout: it must fit into the socket before the guard reads.
+    package static let limitBytes = 4_096
+    /// How long the guard looks for a server, at most.
+    private static let connectLimit = Duration.seconds(5)
+
+    package let access: SessionAccess
+    package let ticket: SessionTicket
+    /// A session whose tool dies before this moment is left to its timeout: `--at-least`.
+    package let notBefore: Instant
+
+    package init(access: SessionAccess, ticket: SessionTicket, notBefore: Instant) {
+        self.access = access
+        self.ticket = ticket
+        self.notBefore = notBefore
+    }
+
+    /// For the present session of a client, under which no other job may run at the same time.
+    init(_ client: ZooKeeperClient, notBefore: Instant = .start) {
+        self.init(access: client.access, ticket: client.ticket, notBefore: notBefore)
+    }
+
+    /// `nil` if orders are missing.
+    package init?(words: [Int32]) {
+        var writer = ByteWriter()
+        for word in words { writer.writeInt32(word) }
+        var reader = ByteReader(writer.bytes)
+        do {
+            notBefore = Instant(nanoseconds: try reader.readInt64())
+            let session = SessionID(rawValue: try reader.readInt64())
+            ticket = SessionTicket(session: session, password: try reader.readBuffer() ?? [])
+            let servers = try reader.readString() ?? ""
+            var options = ZooKeeperClient.Options()
+            options.sessionTimeout = .milliseconds(try reader.readInt64())
+            options.connectTimeout = Self.connectLimit
+            for _ in 0..<(try reader.readCount(minimumElementBytes: 8)) {
+                let scheme = try reader.readString() ?? ""
+                options.credentials.append(Credential(scheme: scheme, secret: try reader.readBuffer() ?? []))
+            }
+            if try reader.readBool() {
+                options.tls = try ZooKeeperClient.TLS(
+                    trustFile: reader.readString(), certificateFile: reader.readString(), keyFile: reader.readString(),
+                    password: reader.readString(), trustPassword: reader.readString(),
+                    verifiesHostName: reader.readBool(), allowsTLS12: reader.readBool())
+            }
+            access = SessionAccess(servers: servers, options: options)
+        } catch {
+            return nil
+        }
+    }
+
+    /// What tells it to the guard; nothing if it is beyond ``limitBytes``.
+    package var orders: [JobMessage] {
+        let bytes = bytes
+        guard bytes.count <= Self.limitBytes else { return [] }
+        var reader = ByteReader(bytes + [0, 0, 0])
+        var orders: [JobMessage] = []
+        // Fails at the end.
+        while let word = try? reader.readInt32() { orders.append(.will(word)) }
+        return orders
+    }
+
+    private var bytes: [UInt8] {
+        var writer = ByteWriter()
+        writer.writeInt64(notBefore.nanoseconds)
+        writer.writeInt64(ticket.session.rawValue)
+        writer.writeBuffer(ticket.password)
+        writer.writeString(access.servers)
+        writer.writeInt64(access.options.sessionTimeout.wholeMilliseconds)
+        writer.writeInt32(Int32(access.options.credentials.count))
+        for credential in access.options.credentials {
+            writer.writeString(credential.scheme)
+            writer.writeBuffer(credential.secret)
+        }
+        writer.writeBool(access.options.tls != nil)
+        guard let tls = access.options.tls else { return writer.bytes }
+        for text in [tls.trustFile, tls.certificateFile, tls.keyFile, tls.password, tls.trustPassword] {
+            writer.writeBuffer(text.map { Array($0.utf8) })
+        }
+        writer.writeBool(tls.verifiesHostName)
+        writer.writeBool(tls.allowsTLS12)
+        return writer.bytes
+    }
+}

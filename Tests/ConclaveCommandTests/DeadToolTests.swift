@@ -1,0 +1,146 @@
+import ConclaveClient
+import ConclaveCommandKit
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Foundation
+import TestLanes
+import Testing
+
+@Suite("The session of a tool that is killed, with real processes", .live, .enabled(if: isLinux))
+struct DeadToolTests {
+    /// A tool whose job runs. Its session takes 40 s to expire.
+    private struct Holder {
+        let tool: ChildProcess
+        let guardian: Int32
+
+        /// - Parameter script: runs first.
+        init(_ server: ZooKeeperServer, _ words: [String], script: String = "") async throws {
+            let mark = StartMark()
+            defer { mark.remove() }
+            let job = "\(script) echo $PPID > '\(mark.path)'; exec sleep 60"
+            tool = try ChildProcess(
+                [try #require(ToolFixture.executable)] + words + ["--session-timeout", "40s", "--", "sh", "-c", job],
+                environment: ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil], ownGroup: true)
+            guardian = await mark.number()
+        }
+
+        /// Returns when the guard has done all that it will ever do.
+        func kill() async {
+            tool.signal(.kill)
+            _ = await tool.wait()
+            while isRunning(guardian) { await Task.yield() }
+        }
+    }
+
+    private static func isRunning(_ id: Int32) -> Bool {
+        // Throws when the process has gone.
+        guard let stat = try? PrivateFile.read("/proc/\(id)/stat", limitBytes: 4_096) else { return false }
+        return ProcessEntry(stat: String(decoding: stat, as: UTF8.self))?.isZombie == false
+    }
+
+    /// How many ephemeral nodes there are.
+    private func held(_ server: ZooKeeperServer) async throws -> Int {
+        try await withZooKeeperClient(connectedTo: server.connectString) { client in
+            var (paths, count) = (["/"], 0)
+            while let next = paths.popLast() {
+                // An empty container may go at any moment.
+                guard let children = try? await client.children(of: next) else { continue }
+                paths += children.names.map { (next == "/" ? "" : next) + "/" + $0 }
+                if let stat = try await client.exists(next), stat.ephemeralOwner != .none { count += 1 }
+            }
+            return count
+        }
+    }
+
+    @Test(
+        "Every command's guard closes the session",
+        arguments: [
+            ["lock", "/h"], ["elect", "/h"], ["elect", "/h", "--repeat"], ["semaphore", "/h", "--limit", "1"],
+            ["once", "/h"], ["schedule", "@every 10ms", "/h"], ["queue", "consume", "/h"],
+            ["barrier", "together", "/h", "--count", "1"],
+        ])
+    func closes(words: [String]) async throws {
+        try await withServer { server in
+            if words[0] == "queue" {
+                _ = await ToolFixture(server: server.connectString).run("queue", "put", "/h", "x")
+            }
+            let holder = try await Holder(server, words)
+            #expect(try await held(server) > 0)
+            await holder.kill()
+            #expect(try await held(server) == 0)
+        }
+    }
+
+    @Test("The session stays while a program of the job works")
+    func leftover() async throws {
+        try await withServer { server in
+            let (started, asked, finished) = (StartMark(), StartMark(), StartMark())
+            defer { for mark in [started, asked, finished] { mark.remove() } }
+            let child =
+                "(trap \"\(asked.command)\" TERM; \(started.command) until test -e \(finished.path); do sleep 0.01; done) &"
+            let holder = try await Holder(server, ["lock", "/h", "--grace", "1h"], script: child)
+            await started.wait()
+            holder.tool.signal(.kill)
+            await asked.wait()
+            #expect(try await held(server) == 1)
+            finished.set()
+            await holder.kill()
+            #expect(try await held(server) == 0)
+        }
+    }
+
+    @Test("A stopped tool keeps its session although its job has ended, until it is killed")
+    func stopped() async throws {
+        try await withServer { server in
+            let mark = StartMark()
+            defer { mark.remove() }
+            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > '\(mark.path)';")
+            let command = await mark.number()
+            holder.tool.signal(.stop)
+            while (try? String(contentsOfFile: "/proc/\(holder.tool.processID)/stat", encoding: .utf8))?.contains(
+                ") T ")
+                == false
+            {
+                await Task.yield()
+            }
+            kill(command, SIGKILL)
+            while Self.isRunning(command) { await Task.yield() }
+            #expect(try await held(server) == 1)
+            await holder.kill()
+            #expect(try await held(server) == 0)
+        }
+    }
+
+    @Test("A daemon that the job has started leaves the session to its timeout")
+    func daemon() async throws {
+        try await withServer { server in
+            let mark = StartMark()
+            defer { mark.remove() }
+            let script = "setsid sh -c 'echo $$ > \(mark.path); exec sleep 60' &"
+            let holder = try await Holder(server, ["lock", "/h"], script: script)
+            let daemon = await mark.number()
+            defer { kill(daemon, SIGKILL) }
+            await holder.kill()
+            #expect(try await held(server) == 1)
+        }
+    }
+
+    @Test("A lock delay and --at-least still keep the next one out", arguments: ["--lock-delay", "--at-least"])
+    func keptOut(option: String) async throws {
+        try await withServer { server in
+            try await Holder(server, ["lock", "/h", option, "1h"]).kill()
+            #expect(try await held(server) == (option == "--at-least" ? 1 : 0))
+            #expect(
+                await ToolFixture(server: server.connectString).run("lock", "/h", "--try", "--", "true").status == 4)
+        }
+    }
+
+    @Test("The guard ends although no server answers")
+    func noServer() async throws {
+        let server = try await ZooKeeperServer.startTemporary()
+        let holder = try await Holder(server, ["lock", "/h"])
+        await server.stop()
+        await holder.kill()
+    }
+}

@@ -118,6 +118,8 @@ let package = Package(
             name: "recipe-load", dependencies: ["BenchmarkKit", "ConclaveClient"], path: "Benchmarks/RecipeLoad",
             swiftSettings: strict),
         .executableTarget(
+            name: "lock-holder", dependencies: ["Recipes"], path: "Benchmarks/LockHolder", swiftSettings: strict),
+        .executableTarget(
             name: "conclave-bench",
             dependencies: [
                 "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveCommandKit",

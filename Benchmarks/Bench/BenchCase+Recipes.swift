@@ -7,7 +7,7 @@ extension BenchCase {
     private static let quickRecipes: Set<String> = ["lock", "handoff-32", "ids", "barrier-64"]
 
     static var recipes: [BenchCase] {
-        RecipeMeasurement.all.map { recipe in
+        RecipeMeasurement.suite.map { recipe in
             let isTime = recipe.unit == .milliseconds
             let name = recipe.name == "fanout-1000" ? "configuration-1000" : recipe.name
             return BenchCase(

@@ -11,7 +11,7 @@ struct RecipeLoad {
           recipe-load NAME --server HOSTS [--seconds S]
 
         Names:
-        \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 17, withPad: " ", startingAt: 0))\($0.text)" }
+        \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 21, withPad: " ", startingAt: 0))\($0.text)" }
             .joined(separator: "\n"))
 
         Prints `NAME VALUE UNIT`. Ends with status 1 if a request failed, 2 if the command line was not understood.

@@ -26,6 +26,13 @@ extension RecipeMeasurement {
         },
     ]
 
+    static let concurrentIDs = RecipeMeasurement(name: "ids-64", text: "ids by 64 tasks of one client") { environment in
+        try await environment.withClients(1) { clients in
+            let ids = SequentialIDs(clients[0], at: environment.folder + "/ids", form: .sequentialNodes(kept: true))
+            return try await environment.rate(Array(repeating: { _ = try await ids.next() }, count: 64))
+        }
+    }
+
     private static func fanOut(
         _ environment: RecipeEnvironment, _ clients: [ZooKeeperClient], subscribersEach: Int
     ) async throws -> RecipeFigure {

@@ -5,7 +5,6 @@ extension RecipeMeasurement {
         RecipeMeasurement(name: "queue-put", text: "items of 100 bytes put into a queue, one by one") { environment in
             try await environment.withClients(1) { clients in
                 let queue = DistributedQueue<[UInt8]>(clients[0], at: environment.folder + "/queue")
-                let item = [UInt8](repeating: 0, count: 100)
                 return try await environment.rate([{ try await queue.put(item) }])
             }
         },
@@ -51,12 +50,20 @@ extension RecipeMeasurement {
         },
     ]
 
+    static let concurrentPuts = RecipeMeasurement(name: "queue-put-64", text: "queue-put by 64 tasks of one client") {
+        environment in
+        try await environment.withClients(1) { clients in
+            let queue = DistributedQueue<[UInt8]>(clients[0], at: environment.folder + "/queue")
+            return try await environment.rate(Array(repeating: { try await queue.put(item) }, count: 64))
+        }
+    }
+
     /// Items a second, from a queue with 2,000 for each second of measuring.
     private static func drain(
         _ environment: RecipeEnvironment, _ queue: DistributedQueue<[UInt8]>, _ body: (Int) async throws -> Void
     ) async throws -> RecipeFigure {
         let count = max(8, Int(2_000 * environment.seconds) / 8 * 8)
-        try await queue.put(contentsOf: Array(repeating: [UInt8](repeating: 0, count: 100), count: count))
+        try await queue.put(contentsOf: Array(repeating: item, count: count))
         let begin = ContinuousClock.now
         try await body(count)
         return RecipeFigure(value: Double(count) / ((ContinuousClock.now - begin) / .seconds(1)), unit: .perSecond)

@@ -1,4 +1,6 @@
+import ConclaveSystem
 import Recipes
+import Synchronization
 
 /// What a measurement found, in the words that the rivals' tools use too.
 package struct RecipeFigure: Sendable {
@@ -7,6 +9,10 @@ package struct RecipeFigure: Sendable {
         case perSecond = "/s"
         /// Less is better.
         case milliseconds = "ms"
+        /// Less is better.
+        case roundTrips = "trips"
+        /// Less is better.
+        case bytes = "B"
     }
 
     package let value: Double
@@ -22,9 +28,18 @@ package struct RecipeMeasurement: Sendable {
     package var unit = RecipeFigure.Unit.perSecond
     package let run: @Sendable (RecipeEnvironment) async throws -> RecipeFigure
 
-    package static let all: [RecipeMeasurement] = [
-        locks, elections, barriers, queues, naming, groups, schedules, agreements,
+    /// Those that `conclave-bench` runs.
+    package static let suite: [RecipeMeasurement] = [
+        locks, elections, barriers, queues, naming, counters, groups, schedules, agreements,
     ].flatMap(\.self)
+
+    /// Also those that take long, leave many nodes behind or need a relay.
+    package static let all: [RecipeMeasurement] = [
+        suite, crowdedLocks, [concurrentPuts, concurrentIDs], roundTrips, bytes,
+    ].flatMap(\.self)
+
+    /// What is put into queues.
+    static let item = [UInt8](repeating: 0, count: 100)
 
     package static func named(_ name: String) -> RecipeMeasurement? { all.first { $0.name == name } }
 }
@@ -46,6 +61,7 @@ package struct RecipeEnvironment: Sendable {
     func withClients<R: Sendable>(
         _ count: Int, _ body: @Sendable ([ZooKeeperClient]) async throws -> R
     ) async throws -> R {
+        ProcessStatistics.raiseDescriptorLimit()
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .seconds(30)
         var clients: [ZooKeeperClient] = []
@@ -63,29 +79,65 @@ package struct RecipeEnvironment: Sendable {
         return result
     }
 
-    /// How often a second the bodies ran through, all together: one second uncounted, then the measured time. Of several bodies
-    /// it is also told how evenly they did.
-    func rate(_ bodies: [@Sendable () async throws -> Void]) async throws -> RecipeFigure {
-        let clock = ContinuousClock()
-        let begin = clock.now.advanced(by: .seconds(1))
-        let end = begin.advanced(by: .seconds(seconds))
-        let counts = try await withThrowingTaskGroup(of: Int.self, returning: [Int].self) { group in
-            for body in bodies {
+    /// How often a second the bodies ran through, all together. Of several bodies it is also told how evenly they did.
+    func rate(
+        _ bodies: [@Sendable () async throws -> Void], closing clients: [ZooKeeperClient] = []
+    ) async throws -> RecipeFigure {
+        let outcome = try await repeating(bodies, closing: clients) { 0 }
+        let runs = Double(outcome.counts.reduce(0, +))
+        var figure = RecipeFigure(value: runs / (outcome.length / .seconds(1)), unit: .perSecond)
+        if bodies.count > 1 { figure.details["fairness"] = Self.fairness(outcome.counts) }
+        return figure
+    }
+
+    /// Runs each body again and again in a task of its own until a ``RateWindow`` has closed, and cancels those that wait.
+    ///
+    /// - Parameter clients: are closed then, so that their waiters do not leave the line one by one.
+    func repeating(
+        _ bodies: [@Sendable () async throws -> Void], closing clients: [ZooKeeperClient],
+        meter: @escaping @Sendable () -> Int
+    ) async throws -> RateWindow.Outcome {
+        let window = Mutex(RateWindow(contenders: bodies.count, length: .seconds(seconds)))
+        let start = ContinuousClock.now
+        let advance: @Sendable (Int?) -> RateWindow.Outcome? = { contender in
+            window.withLock {
+                let now = ContinuousClock.now - start
+                if let contender {
+                    $0.completed(by: contender, now: now, meter: meter)
+                } else {
+                    $0.timePassed(now: now, meter: meter)
+                }
+                return $0.outcome
+            }
+        }
+        let outcome = try await withThrowingTaskGroup(of: RateWindow.Outcome.self) { group in
+            group.addTask {
+                while true {
+                    try await Task.sleep(for: .milliseconds(250))
+                    if let outcome = advance(nil) { return outcome }
+                }
+            }
+            for (contender, body) in bodies.enumerated() {
                 group.addTask {
-                    var count = 0
                     while true {
+                        try Task.checkCancellation()
                         try await body()
-                        let now = clock.now
-                        if now >= end { return count }
-                        if now >= begin { count += 1 }
+                        if let outcome = advance(contender) { return outcome }
                     }
                 }
             }
-            return try await group.reduce(into: []) { $0.append($1) }
+            // The first to end has the outcome or an error. The errors of the others come from being stopped.
+            let first = await group.nextResult()
+            group.cancelAll()
+            await withTaskGroup(of: Void.self) { closing in
+                for client in clients { closing.addTask { await client.close() } }
+            }
+            return try first?.get()
         }
-        var figure = RecipeFigure(value: Double(counts.reduce(0, +)) / seconds, unit: .perSecond)
-        if counts.count > 1 { figure.details["fairness"] = Self.fairness(counts) }
-        return figure
+        guard let outcome, outcome.counts.contains(where: { $0 > 0 }) else {
+            throw LoadError("nothing was completed within the measured time")
+        }
+        return outcome
     }
 
     /// Jain's index: 1 if all have got the same, one over their number if one has got everything.

@@ -1,0 +1,66 @@
+/// Decides which runs of a body count towards a rate, when several contenders run it again and again.
+///
+/// A turn is as many runs as there are contenders. The warm-up has one turn at least, so that everybody stands in line
+/// before the window opens. The window holds whole turns, so that grants which come in bursts are counted fairly. Either
+/// waits for its turn no longer than ``patience``. Times are counted from the start of the contenders.
+package struct RateWindow: Sendable {
+    package struct Outcome: Equatable, Sendable {
+        /// Runs within the window, for each contender.
+        package let counts: [Int]
+        package let length: Duration
+        /// By how much the meter has risen within the window.
+        package let metered: Int
+    }
+
+    private enum State {
+        case warming(runs: Int)
+        case counting(runs: Int, since: Duration, meter: Int)
+        case closed(Outcome)
+    }
+
+    package static let warmUp = Duration.seconds(1)
+    package static let patience = Duration.seconds(10)
+
+    private let length: Duration
+    private var counts: [Int]
+    private var state = State.warming(runs: 0)
+
+    package init(contenders: Int, length: Duration) {
+        self.length = length
+        counts = Array(repeating: 0, count: contenders)
+    }
+
+    /// `nil` until the window has closed.
+    package var outcome: Outcome? {
+        if case .closed(let outcome) = state { outcome } else { nil }
+    }
+
+    /// A contender has run its body. `meter` is read when the window opens and when it closes.
+    package mutating func completed(by contender: Int, now: Duration, meter: () -> Int) {
+        switch state {
+        case .warming(let runs):
+            let isWarm = now >= Self.warmUp && runs + 1 >= counts.count
+            state = isWarm ? .counting(runs: 0, since: now, meter: meter()) : .warming(runs: runs + 1)
+        case .counting(let runs, let since, let first):
+            counts[contender] += 1
+            state = .counting(runs: runs + 1, since: since, meter: first)
+            guard now - since >= length, (runs + 1).isMultiple(of: counts.count) else { return }
+            state = .closed(Outcome(counts: counts, length: now - since, metered: meter() - first))
+        case .closed:
+            break
+        }
+    }
+
+    /// Opens or closes the window if a turn takes too long.
+    package mutating func timePassed(now: Duration, meter: () -> Int) {
+        switch state {
+        case .warming:
+            if now >= Self.warmUp + Self.patience { state = .counting(runs: 0, since: now, meter: meter()) }
+        case .counting(_, let since, let first):
+            guard now - since >= length + Self.patience else { return }
+            state = .closed(Outcome(counts: counts, length: now - since, metered: meter() - first))
+        case .closed:
+            break
+        }
+    }
+}

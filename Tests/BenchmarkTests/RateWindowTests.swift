@@ -1,0 +1,50 @@
+import BenchmarkKit
+import Testing
+
+@Suite("Counting the rate of a recipe")
+struct RateWindowTests {
+    /// Lets the contenders complete in order at these times, in milliseconds. The meter shows the time.
+    private func outcome(contenders: Int, completions: [Int], looks: [Int] = []) -> RateWindow.Outcome? {
+        var window = RateWindow(contenders: contenders, length: .seconds(1))
+        for time in (completions + looks).sorted() {
+            if let index = completions.firstIndex(of: time) {
+                window.completed(by: index % contenders, now: .milliseconds(time)) { time }
+            } else {
+                window.timePassed(now: .milliseconds(time)) { time }
+            }
+        }
+        return window.outcome
+    }
+
+    @Test("The first second does not count")
+    func warmUp() {
+        let found = outcome(contenders: 1, completions: [500, 1_000, 1_500, 2_000, 2_500])
+        #expect(found?.counts == [2])
+        #expect(found?.length == .seconds(1))
+        #expect(found?.metered == 1_000)
+    }
+
+    @Test("A turn that takes longer than the measured time is waited for, and counted whole")
+    func longTurns() {
+        let bursts = [3_000, 3_001, 3_002, 6_000, 6_001, 6_002]
+        #expect(outcome(contenders: 3, completions: bursts.dropLast()) == nil)
+        let found = outcome(contenders: 3, completions: bursts)
+        #expect(found?.counts == [1, 1, 1])
+        #expect(found?.length == .seconds(3))
+    }
+
+    @Test("A turn that does not end is waited for ten seconds")
+    func patience() {
+        #expect(outcome(contenders: 3, completions: [12_000], looks: [10_999, 11_000, 21_999]) == nil)
+        let found = outcome(contenders: 3, completions: [12_000], looks: [10_999, 11_000, 22_000])
+        #expect(found?.counts == [1, 0, 0])
+        #expect(found?.length == .seconds(11))
+    }
+
+    @Test("Names are unique, and the suite has only rates and times")
+    func names() {
+        let names = RecipeMeasurement.all.map(\.name)
+        #expect(Set(names).count == names.count)
+        #expect(RecipeMeasurement.suite.allSatisfy { [.perSecond, .milliseconds].contains($0.unit) })
+    }
+}

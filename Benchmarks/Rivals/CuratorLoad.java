@@ -1,16 +1,18 @@
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.recipes.atomic.DistributedAtomicLong;
 import org.apache.curator.framework.recipes.barriers.DistributedDoubleBarrier;
 import org.apache.curator.framework.recipes.cache.NodeCache;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
@@ -21,8 +23,13 @@ import org.apache.curator.framework.recipes.queue.QueueBuilder;
 import org.apache.curator.framework.recipes.queue.QueueConsumer;
 import org.apache.curator.framework.recipes.queue.QueueSerializer;
 import org.apache.curator.framework.state.ConnectionState;
+import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.apache.curator.retry.RetryOneTime;
 import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.Op;
+import org.apache.zookeeper.ZooDefs;
+import org.apache.zookeeper.ZooKeeper;
 
 /**
  * Curator's recipes under the loads of {@code recipe-load}, with the same names and the same line of result.
@@ -35,33 +42,83 @@ public final class CuratorLoad {
     private static String hosts;
     private static double seconds;
     private static final String folder = "/curator-load-" + Long.toHexString(System.nanoTime());
+    private static final List<CuratorFramework> opened = new ArrayList<>();
 
     private interface Step { void run() throws Exception; }
 
-    public static void main(String[] words) throws Exception {
+    public static void main(String[] words) {
+        // The listing of a long queue is larger than the default.
+        System.setProperty("jute.maxbuffer", "" + (1 << 28));
+        try {
+            measure(words);
+            closeAll();
+            deleteSubtree(client().getZookeeperClient().getZooKeeper(), folder);
+            closeAll();
+        } catch (Exception problem) {
+            System.err.println("CuratorLoad: " + problem);
+            System.exit(1);
+        }
+        System.exit(0);
+    }
+
+    private static void measure(String[] words) throws Exception {
         String name = words[0];
         hosts = words[1];
         seconds = Double.parseDouble(words[2]);
         if (name.equals("lock")) handoff(name, 1);
+        else if (name.equals("two-writes")) twoWrites(name);
+        else if (name.equals("lock-per-key")) lockPerKey(name);
+        else if (name.startsWith("tasks-")) tasks(name, Integer.parseInt(name.substring(6)));
         else if (name.startsWith("handoff-")) handoff(name, Integer.parseInt(name.substring(8)));
         else if (name.equals("election")) election(name);
         else if (name.startsWith("barrier-")) barrier(name, Integer.parseInt(name.substring(8)));
-        else if (name.equals("queue-put")) queuePut(name);
+        else if (name.equals("queue-put")) queuePut(name, 1);
+        else if (name.equals("queue-put-64")) queuePut(name, 64);
         else if (name.equals("queue-take")) queueTake(name);
-        else if (name.equals("ids")) ids(name);
+        else if (name.equals("ids")) ids(name, 1);
+        else if (name.equals("ids-64")) ids(name, 64);
+        else if (name.equals("counter")) counter(name, 1);
+        else if (name.equals("counter-64")) counter(name, 64);
         else if (name.equals("fanout-1000")) fanOut(name, 20, 50);
         else {
             System.err.println("CuratorLoad: " + name + " is not known");
             System.exit(2);
         }
-        CuratorFramework client = client();
-        client.delete().deletingChildrenIfNeeded().forPath(folder);
-        client.close();
-        System.exit(0);
+    }
+
+    /** Ends all sessions, many at a time: they would otherwise expire during a later run. */
+    private static void closeAll() throws Exception {
+        ExecutorService threads = Executors.newFixedThreadPool(128);
+        for (CuratorFramework client : opened) threads.execute(client::close);
+        opened.clear();
+        threads.shutdown();
+        threads.awaitTermination(60, TimeUnit.SECONDS);
+    }
+
+    /** Deletes leaves a thousand at a time: one by one that takes longer than the run. */
+    private static void deleteSubtree(ZooKeeper client, String path) throws Exception {
+        try {
+            List<String> names = client.getChildren(path, false);
+            for (int first = 0; first < names.size(); first += 1_000) {
+                List<Op> deletes = new ArrayList<>();
+                for (String name : names.subList(first, Math.min(first + 1_000, names.size()))) {
+                    deletes.add(Op.delete(path + "/" + name, -1));
+                }
+                try {
+                    client.multi(deletes);
+                } catch (KeeperException.NotEmptyException | KeeperException.NoNodeException notAllLeaves) {
+                    for (Op delete : deletes) deleteSubtree(client, delete.getPath());
+                }
+            }
+            client.delete(path, -1);
+        } catch (KeeperException.NoNodeException gone) {
+            // The server removes empty containers.
+        }
     }
 
     private static CuratorFramework client() throws Exception {
         CuratorFramework client = CuratorFrameworkFactory.newClient(hosts, 30_000, 10_000, new RetryOneTime(100));
+        opened.add(client);
         client.start();
         client.blockUntilConnected();
         client.createContainers(folder);
@@ -78,25 +135,53 @@ public final class CuratorLoad {
         System.out.printf(Locale.ROOT, "%s %.5g %s%n", name, value, unit);
     }
 
-    /** How often a second the steps ran through, each in a thread of its own: one second uncounted. */
-    private static double rate(List<Step> steps) throws Exception {
-        ExecutorService threads = Executors.newCachedThreadPool();
-        long begin = System.nanoTime() + 1_000_000_000L, end = begin + (long) (seconds * 1e9);
-        List<Future<Long>> counts = new ArrayList<>();
-        for (Step step : steps) {
-            counts.add(threads.submit((Callable<Long>) () -> {
-                long count = 0;
-                while (true) {
-                    step.run();
-                    long now = System.nanoTime();
-                    if (now >= end) return count;
-                    if (now >= begin) count++;
-                }
-            }));
+    /** Counts whole turns after a warm-up of one turn and one second at least, as RateWindow.swift does. */
+    private static final class RateWindow {
+        private static final long WARM_UP = 1_000_000_000L, PATIENCE = 10_000_000_000L;
+        private final long length = (long) (seconds * 1e9);
+        private final int contenders;
+        private long since = System.nanoTime(), runs;
+        private boolean isWarm;
+        volatile Double rate;
+
+        RateWindow(int contenders) { this.contenders = contenders; }
+
+        synchronized void advance(boolean hasCompleted) {
+            if (rate != null) return;
+            if (hasCompleted) runs++;
+            long passed = System.nanoTime() - since, least = isWarm ? length : WARM_UP;
+            boolean isWhole = hasCompleted && (isWarm ? runs % contenders == 0 : runs >= contenders);
+            if (passed < (isWhole ? least : least + PATIENCE)) return;
+            if (isWarm) rate = runs / (passed / 1e9);
+            isWarm = true;
+            since += passed;
+            runs = 0;
         }
-        long total = 0;
-        for (Future<Long> count : counts) total += count.get();
-        return total / seconds;
+    }
+
+    /** How often a second the steps ran through, each in a thread of its own. Those that wait end with their clients. */
+    private static double rate(List<Step> steps) throws Exception {
+        RateWindow window = new RateWindow(steps.size());
+        AtomicReference<Exception> failure = new AtomicReference<>();
+        for (Step step : steps) {
+            new Thread(() -> {
+                try {
+                    while (window.rate == null) {
+                        step.run();
+                        window.advance(true);
+                    }
+                } catch (Exception problem) {
+                    if (window.rate == null) failure.compareAndSet(null, problem);
+                }
+            }).start();
+        }
+        while (window.rate == null) {
+            if (failure.get() != null) throw failure.get();
+            Thread.sleep(100);
+            window.advance(false);
+        }
+        if (window.rate == 0) throw new IllegalStateException("nothing was completed within the measured time");
+        return window.rate;
     }
 
     private static double median(List<Double> times) {
@@ -105,9 +190,36 @@ public final class CuratorLoad {
         return sorted[sorted.length / 2];
     }
 
+    private static void twoWrites(String name) throws Exception {
+        ZooKeeper client = client().getZookeeperClient().getZooKeeper();
+        String parent = client.create(folder + "/writes", null, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+        tell(name, rate(List.of(() -> client.delete(
+            client.create(parent + "/n-", null, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL_SEQUENTIAL), -1))), "/s");
+    }
+
+    private static void lockPerKey(String name) throws Exception {
+        CuratorFramework client = client();
+        String parent = client.create().forPath(folder + "/keys");
+        AtomicLong keys = new AtomicLong();
+        tell(name, rate(List.of(() -> {
+            InterProcessMutex lock = new InterProcessMutex(client, parent + "/" + keys.incrementAndGet());
+            lock.acquire();
+            lock.release();
+        })), "/s");
+    }
+
     private static void handoff(String name, int count) throws Exception {
+        contend(name, clients(count));
+    }
+
+    private static void tasks(String name, int count) throws Exception {
+        contend(name, Collections.nCopies(count, client()));
+    }
+
+    /** Each thread has a mutex of its own: a shared one wakes all its threads at every release, and each lists again. */
+    private static void contend(String name, List<CuratorFramework> clients) throws Exception {
         List<Step> steps = new ArrayList<>();
-        for (CuratorFramework client : clients(count)) {
+        for (CuratorFramework client : clients) {
             InterProcessMutex lock = new InterProcessMutex(client, folder + "/lock");
             steps.add(() -> {
                 lock.acquire();
@@ -182,14 +294,13 @@ public final class CuratorLoad {
         @Override public byte[] deserialize(byte[] item) { return item; }
     };
 
-    private static void queuePut(String name) throws Exception {
+    private static void queuePut(String name, int threads) throws Exception {
         CuratorFramework client = client();
         DistributedQueue<byte[]> queue =
             QueueBuilder.builder(client, null, bytes, folder + "/queue").putInBackground(false).buildQueue();
         queue.start();
         byte[] item = new byte[100];
-        tell(name, rate(List.of(() -> queue.put(item))), "/s");
-        queue.close();
+        tell(name, rate(Collections.nCopies(threads, () -> queue.put(item))), "/s");
     }
 
     private static void queueTake(String name) throws Exception {
@@ -200,7 +311,7 @@ public final class CuratorLoad {
         filling.start();
         byte[] item = new byte[100];
         for (int i = 0; i < count; i++) filling.put(item);
-        filling.flushPuts(60, java.util.concurrent.TimeUnit.SECONDS);
+        filling.flushPuts(60, TimeUnit.SECONDS);
         CountDownLatch taken = new CountDownLatch(count);
         AtomicReference<Long> begin = new AtomicReference<>();
         QueueConsumer<byte[]> consumer = new QueueConsumer<>() {
@@ -217,11 +328,19 @@ public final class CuratorLoad {
         filling.close();
     }
 
-    private static void ids(String name) throws Exception {
+    private static void ids(String name, int threads) throws Exception {
         CuratorFramework client = client();
         client.create().forPath(folder + "/ids");
-        tell(name, rate(List.of(() -> client.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL)
+        tell(name, rate(Collections.nCopies(threads, () -> client.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL)
             .forPath(folder + "/ids/id-", new byte[0]))), "/s");
+    }
+
+    private static void counter(String name, int threads) throws Exception {
+        DistributedAtomicLong counter =
+            new DistributedAtomicLong(client(), folder + "/counter", new ExponentialBackoffRetry(1, 8));
+        tell(name, rate(Collections.nCopies(threads, () -> {
+            while (!counter.increment().succeeded()) Thread.yield();
+        })), "/s");
     }
 
     private static void fanOut(String name, int sessions, int each) throws Exception {

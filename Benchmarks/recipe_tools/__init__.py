@@ -1,0 +1,1 @@
+"""What `compare-recipes` starts besides the servers: a relay that delays, and etcd."""

@@ -15,7 +15,7 @@ package struct NodeName: Sendable {
 }
 
 extension NodeName: Hashable, Comparable {
-    package static func == (left: NodeName, right: NodeName) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
+    package static func == (left: NodeName, right: NodeName) -> Bool { left.text.isSameNode(as: right.text) }
 
     package static func < (left: NodeName, right: NodeName) -> Bool {
         left.text.utf8.lexicographicallyPrecedes(right.text.utf8)
@@ -45,7 +45,12 @@ extension [String] {
 
 extension String {
     /// Whether the bytes are the same: what servers call the same node.
-    package func isSameNode(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
+    package func isSameNode(as other: String) -> Bool {
+        guard utf8.count == other.utf8.count else { return false }
+        var (left, right) = (self, other)
+        // Safe: the pointers do not leave the closures. The views of the strings take ten times as long.
+        return left.withUTF8 { left in right.withUTF8 { unsafe left.elementsEqual($0) } }
+    }
 
     /// The beginning that has at most so many bytes, cut between two characters of Unicode.
     package func prefix(bytes count: Int) -> Substring {

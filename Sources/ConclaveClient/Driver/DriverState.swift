@@ -6,10 +6,14 @@ import ConclaveSystem
 struct DriverState {
     var machine: SessionMachine
     var waiters = WaiterTable()
+    /// Where the outcomes of pipelines' requests go.
+    var pipelined: [RequestID: OneShot<RequestOutcome>] = [:]
     var watches: [WatcherID: WatchTarget] = [:]
 
     /// Fired when the hold window closes; then those who come later wait for the next time.
     var holdEnd = OneShot<HoldEnd>()
+    /// Called at the same time, for those who keep no task waiting.
+    var holdObservers: [UInt64: @Sendable (HoldEnd) -> Void] = [:]
     /// Whether the servers are known to be away.
     private(set) var isInOutage = false
     /// Fired when they come to be so, and replaced when one answers.

@@ -8,6 +8,8 @@ final class LoopSide {
     var actions: [SessionAction] = []
     /// Who is to be resumed with what.
     var resumptions: [(waiter: WaiterTable.Waiter, outcome: RequestOutcome)] = []
+    /// The same for the requests of pipelines.
+    var outcomes: [(cell: OneShot<RequestOutcome>, outcome: RequestOutcome)] = []
     /// Who is to be told of which state.
     var states: [(observer: AsyncStream<SessionState>.Continuation, state: SessionState)] = []
     /// An outage that has begun, for those who wait for it.

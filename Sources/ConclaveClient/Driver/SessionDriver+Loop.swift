@@ -50,11 +50,16 @@ extension SessionDriver {
     ///
     /// It wakes no task that can be cancelled. Waking takes a lock of the task, under which that task's cancellation handlers take this one.
     private func collect(_ state: inout DriverState) {
+        link.store(state.machine.currentLink, ordering: .releasing)
         state.machine.takeActions(into: &side.actions)
         for action in side.actions {
             switch action {
             case .complete(let id, let outcome):
-                if let waiter = state.waiters.complete(id, outcome) { side.resumptions.append((waiter, outcome)) }
+                if let waiter = state.waiters.complete(id, outcome) {
+                    side.resumptions.append((waiter, outcome))
+                } else if let cell = state.pipelined.removeValue(forKey: id) {
+                    side.outcomes.append((cell, outcome))
+                }
             case .fire(let watcher, let event):
                 guard let target = state.watches[watcher] else { continue }
                 if case .once = target { state.watches[watcher] = nil }
@@ -83,9 +88,12 @@ extension SessionDriver {
         side.outage.take()?.fire(())
         for (observer, state) in side.states { observer.yield(state) }
         side.states.removeAll(keepingCapacity: true)
+        // First: whoever has an answer can rely on the events of every change that it shows.
+        tellWatches()
         for (waiter, outcome) in side.resumptions { waiter.resume(returning: outcome) }
         side.resumptions.removeAll(keepingCapacity: true)
-        tellWatches()
+        for (cell, outcome) in side.outcomes { cell.fire(outcome) }
+        side.outcomes.removeAll(keepingCapacity: true)
         // Nothing called from here comes back before it returns.
         for action in side.actions { perform(action) }
         side.actions.removeAll(keepingCapacity: true)

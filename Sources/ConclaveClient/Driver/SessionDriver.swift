@@ -19,6 +19,10 @@ package final class SessionDriver: Sendable {
     let kerberos: KerberosLogin?
     let sessionFile: SessionFile?
     let state: Mutex<DriverState>
+    /// The machine's number of its connection, to be read without the lock. It is written under it.
+    let link = Atomic<UInt32>(0)
+    /// Whether the loop has been asked to send what there is.
+    let isFlushDue = Atomic(false)
     /// Fired when the session is over.
     let isOver = OneShot<Void>()
     // Touched only on the loop.
@@ -73,7 +77,7 @@ package final class SessionDriver: Sendable {
 
     /// Watchers and waiting calls; for tests.
     package var load: (watchers: Int, waiters: Int, registered: Int) {
-        state.withLock { ($0.watches.count, $0.waiters.count, $0.machine.watcherCount) }
+        state.withLock { ($0.watches.count, $0.waiters.count + $0.pipelined.count, $0.machine.watcherCount) }
     }
 
     // MARK: Requests
@@ -115,9 +119,7 @@ package final class SessionDriver: Sendable {
         of request: ClientRequest, _ attempted: String, _ path: String, arming kind: WatcherKind, at full: NodePath,
         _ consistency: ReadConsistency
     ) async -> (RequestOutcome, Watch) {
-        let cell = WatchCell()
-        let id = addWatcher(.once(cell))
-        let watch = Watch(path: path, driver: self, id: id, cell: cell)
+        let (watch, id) = makeWatch(at: path)
         let outcome = await outcome(attempted, path) { (state, now) throws(RequestFailure) in
             let interest = WatchInterest(kind, at: full, watcher: id)
             return try state.machine.submit(request, watching: interest, isLatest: consistency == .latest, now: now)
@@ -137,6 +139,13 @@ package final class SessionDriver: Sendable {
             return try state.machine.submit(request, watching: interest, now: now)
         }
         return (outcome, watch)
+    }
+
+    /// A one-shot watch that a request is going to arm.
+    func makeWatch(at path: String) -> (Watch, WatcherID) {
+        let cell = WatchCell()
+        let id = addWatcher(.once(cell))
+        return (Watch(path: path, driver: self, id: id, cell: cell), id)
     }
 
     private func addWatcher(_ target: WatchTarget) -> WatcherID {
@@ -228,11 +237,15 @@ package final class SessionDriver: Sendable {
     private func cancel(_ id: RequestID) {
         let (waiter, outcome) = state.withLock { state -> (WaiterTable.Waiter?, RequestOutcome?) in
             guard let wasSent = state.machine.cancel(id) else { return (nil, nil) }
-            let reason = wasSent ? "the task was cancelled after the request was sent" : "the request was not sent"
-            let outcome = RequestOutcome.failed(RequestFailure(.cancelled, wasSent: wasSent, reason: reason))
+            let outcome = Self.cancellation(wasSent: wasSent)
             return (state.waiters.complete(id, outcome), outcome)
         }
         if let waiter, let outcome { waiter.resume(returning: outcome) }
+    }
+
+    static func cancellation(wasSent: Bool) -> RequestOutcome {
+        let reason = wasSent ? "the task was cancelled after the request was sent" : "the request was not sent"
+        return .failed(RequestFailure(.cancelled, wasSent: wasSent, reason: reason))
     }
 
     private struct Submitted {

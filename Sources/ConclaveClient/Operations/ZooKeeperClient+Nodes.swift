@@ -17,12 +17,8 @@ extension ZooKeeperClient {
     public func create(
         _ path: String, _ data: [UInt8]? = [], mode: CreateMode = .persistent, acl: [ACL] = .clientDefault
     ) async throws(ZooKeeperError) -> CreatedNode {
-        let request = CreateRequest(
-            path: try driver.fullPath(path, for: "create", sequential: mode.isSequential), data: data,
-            acl: driver.acl(acl), mode: mode, wantsStat: true)
-        let reply = try await driver.reply(to: .create(request), "create", path)
-        guard case .created(let created, let stat) = reply else { throw driver.unexpected(reply, "create", path) }
-        return CreatedNode(path: chrootless(created), stat: stat)
+        let request = try driver.request(.create(path, data, mode: mode, acl: acl))
+        return try driver.created(await driver.outcome(of: request, "create", path), path)
     }
 
     /// Deletes a node that has no children.
@@ -56,9 +52,8 @@ extension ZooKeeperClient {
     /// As ``data(at:)``, and as new as `consistency` says.
     public func data(at path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> NodeData {
         let full = try driver.fullPath(path, for: "getData")
-        let reply = try await driver.reply(to: .getData(path: full, watch: false), "getData", path, consistency)
-        guard case .data(let data, let stat) = reply else { throw driver.unexpected(reply, "getData", path) }
-        return NodeData(data: data, stat: stat)
+        let outcome = await driver.outcome(of: .getData(path: full, watch: false), "getData", path, consistency)
+        return try driver.data(outcome, path)
     }
 
     /// Replaces the data of a node.
@@ -86,10 +81,9 @@ extension ZooKeeperClient {
     /// As ``children(of:)``, and as new as `consistency` says.
     public func children(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> Children {
         let full = try driver.fullPath(path, for: "getChildren")
-        let reply = try await driver.reply(
-            to: .getChildren2(path: full, watch: false), "getChildren", path, consistency)
-        guard case .children(let names, let stat) = reply else { throw driver.unexpected(reply, "getChildren", path) }
-        return Children(names: names.sorted(), stat: stat)
+        let outcome = await driver.outcome(
+            of: .getChildren2(path: full, watch: false), "getChildren", path, consistency)
+        return try driver.children(outcome, path)
     }
 
     /// Who may do what with a node, and its facts. Without admin permission password hashes are hidden.

@@ -63,24 +63,40 @@ extension SessionDriver {
     // MARK: The hold window
 
     func holdEnd() async throws(CancellationError) -> HoldEnd {
-        let end = state.withLock { state -> OneShot<HoldEnd> in
-            let known = OneShot<HoldEnd>()
-            if let end = state.machine.end {
-                known.fire(.sessionOver(ZooKeeperError(end.code, message: "hold: \(end.reason)")))
-            } else if state.machine.validUntil <= runtime.sessionNow {
-                known.fire(.lapsed)
-            } else {
-                return state.holdEnd
-            }
-            return known
+        let (known, coming) = state.withLock { (presentEnd(of: $0), $0.holdEnd) }
+        if let known { return known }
+        return try await coming.wait()
+    }
+
+    /// Has the observer called once, when the window has closed or the session is over: on the loop, or at once if that is so.
+    ///
+    /// - Returns: its number for ``forgetHoldObserver(_:)``.
+    package func observeHoldEnd(_ observer: @escaping @Sendable (HoldEnd) -> Void) -> UInt64 {
+        let (known, number) = state.withLock { state in
+            state.nextObserver += 1
+            let known = presentEnd(of: state)
+            if known == nil { state.holdObservers[state.nextObserver] = observer }
+            return (known, state.nextObserver)
         }
-        return try await end.wait()
+        if let known { observer(known) }
+        return number
+    }
+
+    package func forgetHoldObserver(_ number: UInt64) {
+        // What it has kept is let go outside of the lock.
+        _ = state.withLock { $0.holdObservers.removeValue(forKey: number) }
+    }
+
+    private func presentEnd(of state: DriverState) -> HoldEnd? {
+        if let end = state.machine.end { return .sessionOver(ZooKeeperError(end.code, message: "hold: \(end.reason)")) }
+        return state.machine.validUntil <= runtime.sessionNow ? .lapsed : nil
     }
 
     func endHolds(_ end: HoldEnd) {
-        state.withLock { state in
-            defer { state.holdEnd = OneShot() }
-            return state.holdEnd
-        }.fire(end)
+        let (waiting, observers) = state.withLock { state in
+            (exchange(&state.holdEnd, with: OneShot()), exchange(&state.holdObservers, with: [:]))
+        }
+        waiting.fire(end)
+        for (_, observer) in observers.sorted(by: { $0.key < $1.key }) { observer(end) }
     }
 }

@@ -27,6 +27,7 @@ final class EventQueue: Sendable {
         var readers: [(number: UInt64, waiter: UnsafeContinuation<Next, Never>)] = []
         var cancelled: Set<UInt64> = []
         var nextReader: UInt64 = 0
+        var observer: (@Sendable () -> Void)?
 
         mutating func take() -> Next? {
             if head < events.count {
@@ -69,6 +70,7 @@ final class EventQueue: Sendable {
             return (nil, true)
         }
         reader?.resume(returning: .event(event))
+        if reader == nil { tellObserver() }
         return hasRoom
     }
 
@@ -81,7 +83,19 @@ final class EventQueue: Sendable {
             return state.readers.map(\.waiter)
         }
         for reader in readers { reader.resume(returning: .ended(failure)) }
+        tellObserver()
     }
+
+    /// Calls the observer once ``nextIfThere()`` has something. It takes the place of an earlier one.
+    func whenUnread(_ observer: @escaping @Sendable () -> Void) {
+        let hasNews = state.withLock { state in
+            state.observer = observer
+            return state.head < state.events.count || state.failure != nil
+        }
+        if hasNews { tellObserver() }
+    }
+
+    private func tellObserver() { state.withLock { $0.observer.take() }?() }
 
     /// What ``next()`` would return without waiting.
     func nextIfThere() -> Next? { state.withLock { $0.take() } }

@@ -3,7 +3,12 @@ import ConclaveSession
 import Synchronization
 
 extension PersistentWatch {
-    fileprivate func takeUnread() throws(ZooKeeperError) -> [WatchEvent] {
+    /// Calls the observer once there is an unread event or the watch has ended. It must be quick, for it may run on the client's
+    /// loop. It takes the place of an earlier one.
+    package func whenUnread(_ observer: @escaping @Sendable () -> Void) { events.whenUnread(observer) }
+
+    /// Takes the events that have come, and waits for no more. Those of every change that an answer has shown are among them.
+    package func takeUnread() throws(ZooKeeperError) -> [WatchEvent] {
         var unread: [WatchEvent] = []
         while true {
             switch events.nextIfThere() {
@@ -17,15 +22,6 @@ extension PersistentWatch {
 }
 
 extension ZooKeeperClient {
-    /// Takes the events that have come, and waits for no more. Those of every change that an answer has shown are among them.
-    package func takeUnread(of watches: [PersistentWatch]) async throws(ZooKeeperError) -> [WatchEvent] {
-        // The loop hands out an answer before the events that came with it.
-        await withCheckedContinuation { waiter in runtime.submit { waiter.resume() } }
-        var unread: [WatchEvent] = []
-        for watch in watches { unread += try watch.takeUnread() }
-        return unread
-    }
-
     /// Differs from connection to connection. While it stays the same, persistent watches miss nothing.
-    package var connectionNumber: UInt32 { driver.state.withLock { $0.machine.currentLink } }
+    package var connectionNumber: UInt32 { driver.link.load(ordering: .acquiring) }
 }

@@ -18,9 +18,7 @@ extension ZooKeeperClient {
         let full = try driver.fullPath(path, for: "getData")
         let (outcome, change) = await driver.outcome(
             of: .getData(path: full, watch: true), "getData", path, arming: .data, at: full, consistency)
-        let reply = try driver.body(outcome, "getData", path)
-        guard case .data(let data, let stat) = reply else { throw driver.unexpected(reply, "getData", path) }
-        return (NodeData(data: data, stat: stat), change)
+        return (try driver.data(outcome, path), change)
     }
 
     /// The facts of a node, `nil` if it does not exist, and a watch on its creation, change or deletion.
@@ -50,9 +48,7 @@ extension ZooKeeperClient {
         let full = try driver.fullPath(path, for: "getChildren")
         let (outcome, change) = await driver.outcome(
             of: .getChildren2(path: full, watch: true), "getChildren", path, arming: .children, at: full, consistency)
-        let reply = try driver.body(outcome, "getChildren", path)
-        guard case .children(let names, let stat) = reply else { throw driver.unexpected(reply, "getChildren", path) }
-        return (Children(names: names.sorted(), stat: stat), change)
+        return (try driver.children(outcome, path), change)
     }
 
     /// Every event of a path from now on, or with `recursive` of the path and everything below it. The node need not

@@ -36,21 +36,21 @@ struct MirrorSource {
     ) async throws -> (through: Zxid, isExact: Bool) {
         try await client.sync()
         let through = client.lastZxidSeen
-        try await takeEvents()
+        try takeEvents()
         for pass in 0..<Self.passes {
             let isDeep = wholly && pass == 0
             let paths = isDeep ? settings.roots : stale.sorted()
             stale = []
             try await read(paths, isDeep: isDeep, into: &picture, warn)
-            try await takeEvents()
+            try takeEvents()
             if stale.isEmpty { break }
         }
         roots = settings.roots.map { .init($0, created: picture.nodes[$0]?.created) }
         return (through, stale.isEmpty)
     }
 
-    private mutating func takeEvents() async throws(ZooKeeperError) {
-        stale.formUnion(try await client.takeUnread(of: watches).map { NodePath($0.path) })
+    private mutating func takeEvents() throws(ZooKeeperError) {
+        for watch in watches { stale.formUnion(try watch.takeUnread().map { NodePath($0.path) }) }
         guard client.connectionNumber == connection else {
             throw ZooKeeperError(.connectionLoss, message: "the connection was lost, and changes may have been missed")
         }

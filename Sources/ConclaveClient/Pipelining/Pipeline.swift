@@ -1,0 +1,197 @@
+import ConclaveCore
+import ConclaveSession
+import ConclaveSystem
+import ConclaveWire
+
+/// Requests that travel together. The servers perform those of a session in order, so each sees the effects of those before it,
+/// and all cost one round trip.
+///
+/// ```swift
+/// var pipeline = Pipeline(client)
+/// let made = pipeline.create(node, [], mode: .ephemeralSequential, acl: acl)
+/// let listing = pipeline.names(below: parent)
+/// await pipeline.send()
+/// let (own, others) = (try await made.value(), try await listing.value())
+/// ```
+///
+/// It is no transaction: one request fails by itself, and the others are performed. Each call is that of ``ZooKeeperClient``.
+package struct Pipeline {
+    /// When the bytes leave.
+    package enum Urgency {
+        case now
+        /// With the loop's next turn, which takes those of other tasks along.
+        case soon
+    }
+
+    private let driver: SessionDriver
+    private var calls: [PipelinedRequest] = []
+
+    package init(_ client: ZooKeeperClient) { driver = client.driver }
+
+    // MARK: - Writes
+
+    package mutating func create(
+        _ path: String, _ data: [UInt8], mode: CreateMode, acl: [ACL]
+    ) -> Pending<CreatedNode> {
+        add("create", path, decode: { driver, outcome throws(ZooKeeperError) in try driver.created(outcome, path) }) {
+            driver throws(ZooKeeperError) in try driver.request(.create(path, data, mode: mode, acl: acl))
+        }
+    }
+
+    /// Creates a node that a later request needs and that may exist. Instruments do not hear of it, and nobody need wait for it.
+    @discardableResult
+    package mutating func provide(
+        _ path: String, _ data: [UInt8] = [], mode: CreateMode, acl: [ACL]
+    ) -> Pending<CreatedNode> {
+        defer { calls[calls.count - 1].isTold = false }
+        return create(path, data, mode: mode, acl: acl)
+    }
+
+    package mutating func delete(_ path: String) -> Pending<[OperationResult]> {
+        add("delete", path) { driver, outcome throws(ZooKeeperError) in
+            _ = try driver.body(outcome, "delete", path)
+            return [.deleted]
+        } request: { driver throws(ZooKeeperError) in
+            try driver.request(.delete(path))
+        }
+    }
+
+    package mutating func transaction(_ operations: [WriteOperation]) -> Pending<[OperationResult]> {
+        add(SessionDriver.name(of: operations), operations.first?.path) { driver, outcome throws(ZooKeeperError) in
+            try driver.results(outcome, of: operations)
+        } request: { driver throws(ZooKeeperError) in
+            try driver.request(operations)
+        }
+    }
+
+    // MARK: - Reads
+
+    @discardableResult
+    package mutating func sync(_ path: String) -> Pending<Void> {
+        add("sync", path) { driver, outcome throws(ZooKeeperError) in
+            _ = try driver.body(outcome, "sync", path)
+        } request: { driver throws(ZooKeeperError) in
+            .sync(path: try driver.fullPath(path, for: "sync"))
+        }
+    }
+
+    package mutating func exists(_ path: String) -> Pending<Stat?> {
+        add("exists", path, decode: { driver, outcome throws(ZooKeeperError) in try driver.existence(outcome, path) }) {
+            driver throws(ZooKeeperError) in .exists(path: try driver.fullPath(path, for: "exists"), watch: false)
+        }
+    }
+
+    package mutating func data(at path: String) -> Pending<NodeData> {
+        add("getData", path, decode: { driver, outcome throws(ZooKeeperError) in try driver.data(outcome, path) }) {
+            driver throws(ZooKeeperError) in .getData(path: try driver.fullPath(path, for: "getData"), watch: false)
+        }
+    }
+
+    /// The children in the server's order: sorting a long list takes longer than fetching it.
+    package mutating func names(below path: String) -> Pending<Children> {
+        add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
+            try driver.unsortedChildren(outcome, path)
+        } request: { driver throws(ZooKeeperError) in
+            .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false)
+        }
+    }
+
+    // MARK: - Reads with a watch
+
+    package mutating func watchExists(_ path: String) -> Pending<(stat: Stat?, change: Watch)> {
+        watch(.existence, "exists", path, { .exists(path: $0, watch: true) }) {
+            driver, outcome, watch throws(ZooKeeperError) in (try driver.existence(outcome, path), watch)
+        }
+    }
+
+    package mutating func watchData(at path: String) -> Pending<(node: NodeData, change: Watch)> {
+        watch(.data, "getData", path, { .getData(path: $0, watch: true) }) {
+            driver, outcome, watch throws(ZooKeeperError) in (try driver.data(outcome, path), watch)
+        }
+    }
+
+    /// See ``names(below:)``.
+    package mutating func watchNames(below path: String) -> Pending<(children: Children, change: Watch)> {
+        watch(.children, "getChildren", path, { .getChildren2(path: $0, watch: true) }) {
+            driver, outcome, watch throws(ZooKeeperError) in (try driver.unsortedChildren(outcome, path), watch)
+        }
+    }
+
+    // MARK: - Sending
+
+    /// Sends all requests and returns at once. In a task that is cancelled none is sent, and all throw `cancelled`.
+    ///
+    /// - Parameter ordered: is given the step that puts the requests in their place among those of other tasks, for whoever keeps
+    ///   a record of that order under a lock.
+    package func send(_ urgency: Urgency = .now, ordered: (() -> Void) -> Void = { $0() }) async {
+        await announce()
+        guard !Task.isCancelled else {
+            let failure = RequestFailure(.cancelled, wasSent: false, reason: "the task had been cancelled before")
+            return calls.forEach { $0.call.outcome.fire(.failed(failure)) }
+        }
+        ordered { driver.submit(calls) }
+        driver.flush(urgency)
+    }
+
+    /// The same whatever has become of the task: for giving something up.
+    package func sendRegardless(_ urgency: Urgency = .now) async {
+        await announce()
+        driver.submit(calls)
+        driver.flush(urgency)
+    }
+
+    private func announce() async {
+        if let observer = ClientStep.observer {
+            for call in calls where call.isTold { await observer("send \(call.call.step)") }
+        }
+        guard let instruments = driver.instruments else { return }
+        for call in calls where call.isTold && call.request != nil { call.call.begin(telling: instruments) }
+    }
+
+    // MARK: - Adding
+
+    private mutating func add<Value>(
+        _ attempted: String, _ path: String?,
+        decode: @escaping @Sendable (SessionDriver, RequestOutcome) throws(ZooKeeperError) -> Value,
+        request: (SessionDriver) throws(ZooKeeperError) -> ClientRequest
+    ) -> Pending<Value> {
+        let call = PipelinedCall(driver, attempted, path)
+        do {
+            calls.append(PipelinedRequest(call: call, request: try request(driver)))
+            return Pending(call, decode)
+        } catch {
+            calls.append(PipelinedRequest(call: call, request: nil))
+            call.outcome.fire(.refused(error.code))
+            return Pending(call) { [error] _, _ throws(ZooKeeperError) in throw error }
+        }
+    }
+
+    private mutating func watch<Value>(
+        _ kind: WatcherKind, _ attempted: String, _ path: String, _ request: (NodePath) -> ClientRequest,
+        decode: @escaping @Sendable (SessionDriver, RequestOutcome, Watch) throws(ZooKeeperError) -> Value
+    ) -> Pending<Value> {
+        let (watch, id) = driver.makeWatch(at: path)
+        var interest: WatchInterest?
+        let pending = add(
+            attempted, path, decode: { driver, outcome throws(ZooKeeperError) in try decode(driver, outcome, watch) }
+        ) {
+            driver throws(ZooKeeperError) in
+            let full = try driver.fullPath(path, for: attempted)
+            interest = WatchInterest(kind, at: full, watcher: id)
+            return request(full)
+        }
+        calls[calls.count - 1].interest = interest
+        calls[calls.count - 1].call.keep(watch)
+        return pending
+    }
+}
+
+/// A call of a pipeline before it is sent.
+struct PipelinedRequest {
+    let call: PipelinedCall
+    /// `nil` if its arguments are bad.
+    let request: ClientRequest?
+    var interest: WatchInterest?
+    /// Whether instruments hear of it.
+    var isTold = true
+}

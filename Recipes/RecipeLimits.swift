@@ -20,7 +20,7 @@ package enum RecipeLimits {
         reason: "Taking a delivery back costs a write for each earlier one, all in one transaction.")
 
     package static let putBatch = Limit(
-        "items put in one transaction", 100, .items,
+        "items put, or ids drawn, in one transaction", 100, .items,
         beyond: "The others follow in further transactions.",
         reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
 
@@ -28,6 +28,16 @@ package enum RecipeLimits {
         "bytes put in one transaction", 524_288, .bytes,
         beyond: "The others follow in further transactions. If the servers take less at once, there are fewer in each.",
         reason: "Half of what servers take with their defaults.")
+
+    package static let sharedBytes = Limit(
+        "bytes of concurrent puts that share a transaction", 32_768, .bytes,
+        beyond: "The others go in further transactions.",
+        reason: "Large items gain nothing by it, and one that is refused would delay the others.")
+
+    package static let longListing = Limit(
+        "items of a priority, delay or full queue that are listed each time", 256, .items,
+        beyond: "The client follows the queue with a persistent watch instead.",
+        reason: "A listing costs as much as the queue is long; the watch costs an event for each change.")
 
     package static let putCredit = Limit(
         "items put before a queue with a limit is counted again", 16, .items,
@@ -92,9 +102,14 @@ package enum RecipeLimits {
         reason: "Another client keeps deleting its node or the parent node.")
 
     package static let knownNodes = Limit(
-        "values, id paths and first-come locks that a session remembers", 10_000, .nodes,
-        beyond: "It forgets them all, and reads each once more before it writes to it.",
+        "values, id paths and locks that a session remembers", 10_000, .nodes,
+        beyond: "It forgets them all. The next use of each costs one request more.",
         reason: "Paths that are used only once would add up.")
+
+    package static let providedParents = Limit(
+        "missing parents that are created in one round trip", 16, .nodes,
+        beyond: "They are created one by one.",
+        reason: "Each is a request, also if the node exists.")
 
     // MARK: Configuration
 
@@ -145,6 +160,11 @@ package enum RecipeLimits {
         beyond: "Whoever was in an older one and wakes up so late takes it for one that opened.",
         reason: "They stand in one short node.")
 
+    package static let checkedMembers = Limit(
+        "members that the last at a count barrier checks in one transaction", 1_000, .members,
+        beyond: "It lists them, which takes two round trips more.",
+        reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
+
     package static let readBatch = Limit(
         "nodes read with one request", 100, .nodes,
         beyond: "The others are read with further requests.",
@@ -161,7 +181,7 @@ package enum RecipeLimits {
         reason: "Names that are never used again would add up.")
 
     package static let pendingDeletions = Limit(
-        "drawn ids whose nodes wait to be deleted", 256, .nodes,
+        "batches of drawn ids whose nodes wait to be deleted", 256, .items,
         beyond: "The next call waits for a deletion.",
         reason: "Deletions have to keep up with the numbers.")
 
@@ -210,18 +230,23 @@ package enum RecipeLimits {
         (
             "Queues",
             [
-                largeItem, consumerIdentity, earlierDeliveries, putBatch, putBatchBytes, putCredit, producers,
+                largeItem, consumerIdentity, earlierDeliveries, putBatch, putBatchBytes, sharedBytes, longListing,
+                putCredit, producers,
                 readAhead, readAheadBytes,
                 keptNames,
                 spread, marks, lastAnswerSeconds,
             ]
-        ), ("Locks and semaphores", [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes]),
+        ),
+        (
+            "Locks and semaphores",
+            [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, providedParents]
+        ),
         ("Configuration", [history, deletedRevisions, publications, backup, refusalReason]),
         (
             "Caches, groups, ids and barriers",
             [
                 cachedNodes, cachedBytes, cachedAtOnce, readBatch, readBatchBytes, remembered, pendingDeletions,
-                brokenRounds,
+                brokenRounds, checkedMembers,
             ]
         ), ("Schedules and agreements", [keptRuns, remark, clockReadingSeconds, participants, lateDecisionSeconds]),
     ]

@@ -17,8 +17,8 @@ public import ConclaveCore
 ///   `barrierBroken`. The next round is not affected.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
-/// - **Cost**: 4 or 5 requests to come and pass, 1 more in the background; one notification for each member when it opens.
-///   With `breaks` 3 more, and for the first member one listing for each that comes.
+/// - **Cost**: 2 round trips to come, also for the member that opens the round, and 1 request in the background. Each member that
+///   waits gets one notification and reads once more. With `breaks` the first member lists once for each that comes.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
     private let sessions: any SessionSource
@@ -95,26 +95,30 @@ public struct CountBarrier: Sendable {
         do throws(ZooKeeperError) {
             while true {
                 do throws(ZooKeeperError) {
-                    let node = try await attempt.watchData(at: path)
+                    let (node, before) = try await look(listing: joined == nil, attempt)
                     let version = node.stat.version
                     var value = try value(of: node)
-                    let (round, members) =
-                        if let joined { joined } else { try await join(version, of: value.count, as: id, attempt) }
-                    joined = (round, members)
-                    guard version == round else {
-                        if value.brokenRounds.contains(round) { throw ZooKeeperError(.barrierBroken, path: path) }
-                        attempt.remove(members.own)
-                        return round
+                    var arrival = Arrival.mayBeLast
+                    if let before {
+                        let list = rollCall(as: id, in: version, of: value.count, before)
+                        arrival = try await join(list, version, value, before, attempt)
+                        joined = (version, list)
                     }
-                    switch try await members.call(attempt) {
-                    case .incomplete:
-                        _ = try await attempt.wait()
-                        continue
-                    case .broken: value.markBroken(round)
-                    case .complete, .open: break
+                    guard let (round, members) = joined else { preconditionFailure("who has not joined lists") }
+                    if version == round, arrival != .opened {
+                        let finding = arrival == .early ? nil : try await members.call(attempt)
+                        switch finding {
+                        case .incomplete, nil:
+                            _ = try await attempt.wait()
+                            continue
+                        case .broken: value.markBroken(round)
+                        case .complete, .open: break
+                        }
+                        try await attempt.client.setData(at: path, to: value.bytes, version: round)
                     }
-                    // What the node says then is judged by this member as by all others.
-                    try await attempt.client.setData(at: path, to: value.bytes, version: round)
+                    if value.brokenRounds.contains(round) { throw ZooKeeperError(.barrierBroken, path: path) }
+                    attempt.remove(members.own)
+                    return round
                 } catch {
                     switch error.code {
                     // The round is over.
@@ -150,33 +154,71 @@ public struct CountBarrier: Sendable {
         return value
     }
 
-    /// Puts the own node into a round; throws `badVersion` if that is over.
-    private func join(
-        _ round: Int32, of count: Int, as id: String, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> Members {
+    /// The node with a watch, and for a newcomer who is there.
+    private func look(listing: Bool, _ attempt: Attempt) async throws(ZooKeeperError) -> (NodeData, Children?) {
+        var pipeline = Pipeline(attempt.client)
+        // A server that is behind would tell of losses that are those of an earlier round.
+        let sync = listing && breaks ? pipeline.sync(path) : nil
+        let data = pipeline.watchData(at: path)
+        let names = listing ? pipeline.names(below: path) : nil
+        await pipeline.send()
+        try await sync?.value()
+        let (node, change) = try await data.value()
+        attempt.arm(change, .data)
+        return (node, try await names?.value())
+    }
+
+    private func rollCall(as id: String, in round: Int32, of count: Int, _ before: Children) -> RollCall {
         let prefix = "\(round)-"
-        var departures: DepartureCount?
-        if breaks {
-            try await attempt.client.sync(path)
-            let before = try await attempt.client.children(of: path)
-            // Members of earlier rounds go when they like. All there are of them are here, as none can be made any more.
-            departures = DepartureCount(before, leaving: Set(names: before.names.filter { !$0.hasPrefix(prefix) }))
-        }
-        let list = RollCall(of: count, at: path, as: prefix + id, prefix: prefix, breaks: breaks, departures)
+        // Members of earlier rounds go when they like. All there are of them are here, as none can be made any more.
+        let departures =
+            breaks ? DepartureCount(before, leaving: Set(names: before.names.filter { !$0.hasPrefix(prefix) })) : nil
+        return RollCall(of: count, at: path, as: prefix + id, prefix: prefix, breaks: breaks, departures)
+    }
+
+    /// What a member knows when it has joined.
+    private enum Arrival {
+        /// Too few are there.
+        case early
+        case mayBeLast
+        /// Its transaction has opened the round.
+        case opened
+    }
+
+    /// Puts the own node into a round; throws `badVersion` if that is over. If only this member was missing, the same transaction
+    /// checks that the others are still there and opens the round.
+    private func join(
+        _ list: RollCall, _ round: Int32, _ value: CountBarrierValue, _ before: Children, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Arrival {
+        let others = before.names.filter { $0.hasPrefix("\(round)-") }.sorted().prefix(value.count - 1)
+        var opens = others.count == value.count - 1 && others.count <= RecipeLimits.checkedMembers.value
         while true {
             do throws(ZooKeeperError) {
                 // The node first: if a request whose answer was lost has made it, it exists, whatever the round is now.
-                try await attempt.client.transaction([
+                var operations: [WriteOperation] = [
                     .create(list.own, Array(identity.utf8), mode: .ephemeral, acl: acl), .check(path, version: round),
-                ])
-                return (round, list)
+                ]
+                if opens {
+                    operations += others.map { .check(NodePath.text(of: $0, below: path)) }
+                    operations.append(.setData(path, value.bytes, version: round))
+                }
+                var pipeline = Pipeline(attempt.client)
+                let joining = pipeline.transaction(operations)
+                let after = opens || breaks ? nil : pipeline.exists(path)
+                await pipeline.send()
+                _ = try await joining.value()
+                // If the count fails, the listing tells why.
+                let present = (try? await after?.value())?.numChildren
+                return opens ? .opened : present.map { $0 < value.count } == true ? .early : .mayBeLast
             } catch {
-                if error.code == .nodeExists { return (round, list) }
+                if error.code == .nodeExists { return .mayBeLast }
+                let mayBeIn = error.isOutcomeUnknown || error.code.isWorthReconnecting
+                // One of the others has gone, or must not be read.
+                if exchange(&opens, with: false), !mayBeIn, error.code != .badVersion { continue }
                 do throws(ZooKeeperError) {
                     try await attempt.recover(from: error)
                 } catch let end {
                     // What the servers have refused they have not made.
-                    let mayBeIn = error.isOutcomeUnknown || error.code.isWorthReconnecting
                     if mayBeIn, !end.isSessionOver { attempt.remove(list.own) }
                     throw end
                 }

@@ -123,6 +123,9 @@ public struct DoubleBarrier: Sendable {
 
     // MARK: - Entering
 
+    /// What is asked together with the create of the own node.
+    private typealias FirstLook = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
+
     /// Makes the own node, and waits until so many are there.
     private func enter(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
         for earlier in DoubleBarrierWithdrawal.pending(at: path, of: attempt.client) {
@@ -131,18 +134,20 @@ public struct DoubleBarrier: Sendable {
             }
         }
         let departures = breaks ? try await departures(nodes, attempt) : nil
-        let created = try await makeOwn(nodes, attempt)
+        let (created, first) = try await makeOwn(nodes, attempt)
+        var asked = first
         var members = rollCall(nodes, departures)
         while true {
             do throws(ZooKeeperError) {
-                if let ready = try await attempt.watchExists(nodes.ready) {
+                let look = asked.take()
+                if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
                     if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
                         // The sign has gone, which is not the loss of a member.
                         members = rollCall(nodes, nil)
                         continue
                     }
                 } else {
-                    switch try await members.call(attempt) {
+                    switch try await members.call(attempt, asked: look?.members) {
                     case .open: break
                     case .complete: if try await make(nodes.ready, saying: [], members.version, attempt) { return }
                     case .broken:
@@ -176,18 +181,26 @@ public struct DoubleBarrier: Sendable {
     /// that one is replaced, so that the member does not count twice.
     ///
     /// - Returns: the transaction that made it.
-    private func makeOwn(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) -> Zxid {
+    private func makeOwn(
+        _ nodes: DoubleBarrierNodes, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstLook?) {
         let client = attempt.client
+        var parents = ParentGuess(path, of: client, acl: acl)
         while true {
             do throws(ZooKeeperError) {
                 do throws(ZooKeeperError) {
-                    return try await client.create(nodes.own, Array(identity.utf8), mode: .ephemeral, acl: acl).stat
-                        .czxid
+                    var pipeline = Pipeline(client)
+                    parents.provide(in: &pipeline)
+                    let made = pipeline.create(nodes.own, Array(identity.utf8), mode: .ephemeral, acl: acl)
+                    let look = (pipeline.watchExists(nodes.ready), pipeline.names(below: path))
+                    await pipeline.send()
+                    defer { parents.found() }
+                    return (try await made.value().stat.czxid, look)
                 } catch let error where error.code == .noNode {
-                    try await attempt.makeParents(path)
+                    try await parents.missed(attempt)
                 } catch let error where error.code == .nodeExists {
                     guard let found = try await client.exists(nodes.own) else { continue }
-                    if found.ephemeralOwner == client.sessionID { return found.czxid }
+                    if found.ephemeralOwner == client.sessionID { return (found.czxid, nil) }
                     try await client.deleteIfPresent(nodes.own)
                 }
             } catch {
@@ -203,8 +216,7 @@ public struct DoubleBarrier: Sendable {
         while true {
             do throws(ZooKeeperError) {
                 // A server that is behind would tell of losses that are those of an earlier round.
-                try await attempt.client.sync(path)
-                let before = try await attempt.client.children(of: path)
+                let before = try await attempt.client.children(of: path, consistency: .latest)
                 guard before.names.contains(DoubleBarrierNodes.readyName) else { return DepartureCount(before) }
                 if let ready = try await attempt.client.exists(nodes.ready),
                     try await nodes.confirm(ready, attempt.client)

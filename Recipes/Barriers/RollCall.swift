@@ -55,11 +55,18 @@ final class RollCall {
     var own: String { NodePath.text(of: member, below: path) }
 
     /// Looks who is there. If some are to come, and it matters whether others go, a watch will tell that.
-    func call(_ attempt: Attempt) async throws(ZooKeeperError) -> Finding {
+    ///
+    /// - Parameter asked: the first listing, if it has travelled with the create of the own node.
+    func call(_ attempt: Attempt, asked: Pending<Children>? = nil) async throws(ZooKeeperError) -> Finding {
+        var asked = asked
         while true {
             // Only the first needs to be told of every change; until the list says who that is, nobody is.
             var children =
-                isGuard ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
+                if let asked = asked.take() {
+                    try await asked.value()
+                } else {
+                    isGuard ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
+                }
             // A prefix tells members from other nodes by itself.
             if prefix.isEmpty {
                 children = try await DoubleBarrierNodes.withoutStrangers(children, of: path, attempt.client)

@@ -10,6 +10,8 @@ struct RevisionWrite: Sendable {
     let operations: [WriteOperation]
     /// The paths of entries that go when the new one is there.
     let leftovers: [String]
+    /// The versions in the history afterwards, if there is no gap between them.
+    let kept: ClosedRange<Int32>?
 
     /// The path of the history below that of a value.
     static func history(of path: String) -> String { NodePath.text(of: "history", below: path) }
@@ -25,7 +27,7 @@ struct RevisionWrite: Sendable {
             .create(path, bytes, acl: acl), .create(Self.history(of: path), [], acl: acl),
             .create(Self.entry(0, of: path), bytes, acl: acl),
         ]
-        leftovers = []
+        (leftovers, kept) = ([], 0...0)
     }
 
     /// A revision in the place of another.
@@ -43,6 +45,9 @@ struct RevisionWrite: Sendable {
         let surplus = old.dropLast(limit - 1).prefix(RecipeLimits.deletedRevisions.value).map {
             Self.entry($0, of: path)
         }
+        let oldest = old.dropFirst(surplus.count).first ?? new
+        let isWhole = 0 <= oldest && oldest <= new && Int(new - oldest) == old.count - surplus.count
+        kept = isWhole ? oldest...new : nil
         let isLarge = bytes.count >= RecipeLimits.largeItem.value
         leftovers = isLarge ? surplus : []
         var doomed = isLarge ? [] : surplus

@@ -81,17 +81,26 @@ extension SharedConfiguration {
     private func write(
         _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
+        if let stat = try await writeAsRemembered(bytes, expecting: expectation, attempt) { return stat }
         var overtaken = 0
         while true {
             do throws(ZooKeeperError) {
                 switch expectation {
                 case .nothing: return try await writeFirst(bytes, attempt)
-                case .version(let version): return try await write(bytes, over: version, attempt)
+                case .version(let version):
+                    return try await write(bytes, over: version, names: try await historyNames(attempt.client), attempt)
                 case .anything:
-                    guard let stat = try await attempt.client.exists(path) else {
-                        return try await writeFirst(bytes, attempt)
-                    }
-                    return try await write(bytes, over: stat.version, attempt)
+                    var pipeline = Pipeline(attempt.client)
+                    let (node, listing) = (
+                        pipeline.exists(path), pipeline.names(below: RevisionWrite.history(of: path))
+                    )
+                    await pipeline.send()
+                    guard let stat = try await node.value() else { return try await writeFirst(bytes, attempt) }
+                    let names =
+                        if let listed = try await listing.valueIfPresent() { listed.names } else {
+                            try await historyNames(attempt.client)
+                        }
+                    return try await write(bytes, over: stat.version, names: names, attempt)
                 }
             } catch {
                 guard [.badVersion, .nodeExists, .noNode].contains(error.code) else { throw error }
@@ -109,6 +118,22 @@ extension SharedConfiguration {
         }
     }
 
+    /// Writes without a look if this session was the last to publish; `nil` if it was not.
+    private func writeAsRemembered(
+        _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Stat? {
+        let known = attempt.client.locals[KnownNodes.self].histories
+        guard let kept = known[path], expectation == .anything || expectation == .version(kept.upperBound) else {
+            return nil
+        }
+        known[path] = nil
+        do {
+            return try await write(bytes, over: kept.upperBound, names: kept.map { VersionName($0).text }, attempt)
+        } catch let error where [.badVersion, .nodeExists, .noNode].contains(error.code) {
+            return nil
+        }
+    }
+
     private func writeFirst(_ bytes: [UInt8], _ attempt: Attempt) async throws(ZooKeeperError) -> Stat {
         let write = RevisionWrite(first: bytes, at: path, acl: acl)
         try await Parents.around(path, with: attempt.client, acl: acl) { () async throws(ZooKeeperError) in
@@ -118,18 +143,19 @@ extension SharedConfiguration {
         guard let stat = try await attempt.client.exists(RevisionWrite.entry(0, of: path)) else {
             throw ZooKeeperError(.connectionLoss, path: path)
         }
+        attempt.client.locals[KnownNodes.self].histories[path] = write.kept
         return stat
     }
 
     private func write(
-        _ bytes: [UInt8], over version: Int32, _ attempt: Attempt
+        _ bytes: [UInt8], over version: Int32, names: [String], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
         let write = RevisionWrite(
-            bytes, at: path, over: version, names: try await historyNames(attempt.client), limit: options.historyLimit,
-            acl: acl)
+            bytes, at: path, over: version, names: names, limit: options.historyLimit, acl: acl)
         guard case .dataSet(let stat)? = try await attempt.client.transaction(write.operations).first else {
             throw ZooKeeperError(.protocolViolation, path: path)
         }
+        attempt.client.locals[KnownNodes.self].histories[path] = write.kept
         for entry in write.leftovers { attempt.remove(entry) }
         return stat
     }

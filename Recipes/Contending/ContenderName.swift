@@ -33,6 +33,12 @@ package struct ContenderName: Hashable, Sendable {
     /// Beyond the end a newcomer's number would be negative and sort before the holder's.
     package static let lastSequence = Int32.max - 1_000_000
 
+    /// A number that is not negative, as servers append it.
+    static func digits(of sequence: Int32) -> String {
+        let digits = String(sequence)
+        return String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
+    }
+
     /// Finds the number: ten digits, or a minus sign and nine or ten digits (the server formats with `%010d`).
     private static func split(_ name: UnsafeBufferPointer<UInt8>) -> (sequence: Int32, isShared: Bool)? {
         var start = name.count

@@ -9,8 +9,7 @@ extension Contenders {
         let name = try exclusiveName(
             of: old, or: "only a hold for writing, or one that can be upgraded, can be downgraded")
         let attempt = AttemptID(drawnBy: old.client)
-        let digits = String(name.sequence)
-        let number = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
+        let number = ContenderName.digits(of: name.sequence)
         let newPath = node("_c_\(attempt.text)-\(ContenderKind.read.rawValue)\(number)")
         // The token stays: a new one would be above those of the writers that wait already, and so of later grants (S2).
         let new = try await old.change(

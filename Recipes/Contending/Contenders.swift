@@ -88,7 +88,7 @@ public struct Contenders: Sendable {
 extension Contenders {
     /// Competes until it holds; `nil` only if `patience` is `.once` and somebody was in the way.
     ///
-    /// Requests: create and list without competition; two watches more and one listing per wake-up with it.
+    /// Round trips: one without competition; one more to set watches with it.
     ///
     /// - Parameters:
     ///   - isShared: whether others that are shared do not exclude it; else what the kind says.
@@ -107,7 +107,8 @@ extension Contenders {
             let path = node(own.name.text)
             let hold = Hold(
                 client: attempt.client, parent: self.path, path: path, token: FencingToken(own.czxid),
-                isShared: isShared, removal: .byName, marker: queue.marker, telling: attempt.telling)
+                isShared: isShared, removal: .byName, marker: queue.marker, telling: attempt.telling,
+                exit: queue.granted(own))
             hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
             return hold
         }

@@ -31,11 +31,13 @@ package final class Hold: Sendable {
     let removal: HoldRemoval.Rule
     /// A node that says that the hold lasts; it goes with a release and stays behind after a loss.
     let marker: String?
+    /// How the next in its queue hears of a release; `nil` if by a listing.
+    private let exit: QueueExit?
     /// What instruments hear of it.
     let telling: Telling?
     private let start: Instant
     let ending = OneShot<Ending>()
-    private let monitors = Mutex<[Task<Void, Never>]>([])
+    private let monitors = HoldMonitors()
     let scopes: HoldScopes
     /// Whether a shared hold has become an exclusive one.
     private let isUpgraded = Atomic(false)
@@ -46,6 +48,8 @@ package final class Hold: Sendable {
     private let hasTriedRemoval = Atomic(false)
     /// Whether the release has found that somebody had removed a node before.
     private let wasFoundRemoved = Atomic(false)
+    /// How many requests may still be checked against its node: guarded writes under way, and sequencers that were handed out.
+    private let dependents = Atomic(0)
 
     /// How long the own node goes unwatched: shorter holds cost no request for the watch.
     static let unwatchedTime = Duration.milliseconds(20)
@@ -55,7 +59,7 @@ package final class Hold: Sendable {
     ///   - scopes: those of the hold whose place it takes.
     init(
         client: ZooKeeperClient, nodes: [HeldNode], token: FencingToken, removal: HoldRemoval.Rule,
-        marker: String? = nil, telling: Telling? = nil, scopes: HoldScopes = HoldScopes()
+        marker: String? = nil, telling: Telling? = nil, exit: QueueExit? = nil, scopes: HoldScopes = HoldScopes()
     ) {
         self.client = client
         self.nodes = nodes
@@ -64,16 +68,18 @@ package final class Hold: Sendable {
         self.removal = removal
         self.marker = marker
         self.telling = telling
+        self.exit = exit
         self.scopes = scopes
         start = client.runtime.now
     }
 
     convenience init(
         client: ZooKeeperClient, parent: String, path: String, token: FencingToken, isShared: Bool,
-        removal: HoldRemoval.Rule, marker: String? = nil, telling: Telling? = nil
+        removal: HoldRemoval.Rule, marker: String? = nil, telling: Telling? = nil, exit: QueueExit? = nil
     ) {
         let node = HeldNode(parent: parent, path: path, isShared: isShared)
-        self.init(client: client, nodes: [node], token: token, removal: removal, marker: marker, telling: telling)
+        self.init(
+            client: client, nodes: [node], token: token, removal: removal, marker: marker, telling: telling, exit: exit)
     }
 
     /// The path of the recipe; where several are held together, of the first.
@@ -133,22 +139,21 @@ package final class Hold: Sendable {
     func begin(ownWatch: Watch?) {
         telling?.tell(.granted, since: telling?.start, token: token, to: client)
         HoldRegistry.shared.insert(self)
-        let window = Task.detached(executorPreference: client.runtime.executor) { [self] in
-            switch try? await client.holdEnd() {
-            case .lapsed: lose(.windowLapsed)
-            case .sessionOver: lose(.sessionOver)
-            case nil: break
+        monitors.observeWindow(of: client) { [self] end in
+            lookOut { [self] in
+                switch end {
+                case .lapsed: lose(.windowLapsed)
+                case .sessionOver: lose(.sessionOver)
+                }
             }
         }
-        let others = nodes.dropFirst().map { node in
-            Task.detached(executorPreference: client.runtime.executor) { [self] in await watchOwnNode(node.path, nil) }
-        }
-        let first = Task.detached(executorPreference: client.runtime.executor) { [self] in
-            await watchOwnNode(path, ownWatch)
-        }
-        monitors.withLock { $0 = [window, first] + others }
-        // The end may have come before the tasks were in the list.
-        if !isLive { stopMonitors() }
+        for node in nodes.dropFirst() { lookOut { [self] in await watchOwnNode(node.path, nil) } }
+        guard let ownWatch else { return lookOut { [self] in await watchOwnNode(path, nil) } }
+        monitors.observe(ownWatch) { [self] watch in lookOut { [self] in await watchOwnNode(path, watch) } }
+    }
+
+    private func lookOut(_ work: @escaping @Sendable () async -> Void) {
+        if isLive { monitors.start(on: client.runtime, work) }
     }
 
     private func watchOwnNode(_ path: String, _ armed: Watch?) async {
@@ -171,16 +176,14 @@ package final class Hold: Sendable {
         }
     }
 
-    private func stopMonitors() {
-        for task in monitors.withLock({ $0 }) { task.cancel() }
-    }
-
     // MARK: - Ending
 
+    /// - Parameter isRemoving: whether ``remove(_:)`` follows.
     /// - Returns: `false` if it had ended before.
-    private func finish(_ how: Ending) -> Bool {
+    private func finish(_ how: Ending, isRemoving: Bool = false) -> Bool {
         guard ending.fire(how) else { return false }
         HoldRegistry.shared.remove(self)
+        defer { if !isRemoving { exit?.seat?.leave(.unknown) } }
         switch how {
         case .released: telling?.tell(.released, since: start, token: token, to: client)
         case .lost(let loss):
@@ -199,7 +202,7 @@ package final class Hold: Sendable {
         // The answer to the change tells.
         case .modeChange: return
         }
-        stopMonitors()
+        monitors.stop()
         // The session may live on: without this its nodes would stand in everybody's way.
         if loss == .windowLapsed || loss == .nodeRemoved && nodes.count > 1 { discardNodes() }
     }
@@ -215,18 +218,20 @@ package final class Hold: Sendable {
     /// connection or a cancelled task has waited long enough, in which cases the removal goes on by itself.
     func release() async {
         noticeLapse()
-        guard finish(.released) else { return }
-        if Task.isCancelled || client.lacksConnection {
-            await client.wait(for: client.cleaner.start(remove))
-        } else {
-            do {
-                // Only the answer to this request tells of a removal: a cancellation must not drop it.
-                try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(client) }
-            } catch {
-                if error.code.isWorthReconnecting || error.code == .cancelled { client.cleaner.start(remove) }
-            }
+        guard finish(.released, isRemoving: true) else { return }
+        // Not earlier: to drop a watch that has not fired costs a request.
+        defer { monitors.stop() }
+        guard !Task.isCancelled, !client.lacksConnection else {
+            return await client.wait(for: client.cleaner.start(remove))
         }
-        stopMonitors()
+        let sent = await sendExit()
+        if await sent?.succeeds() == true { return exit?.seat?.leave(.deleted) ?? () }
+        do {
+            // Only the answer to this request tells of a removal: a cancellation must not drop it.
+            try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(after: sent) }
+        } catch {
+            if error.code.isWorthReconnecting || error.code == .cancelled { client.cleaner.start(remove) }
+        }
     }
 
     /// Gives it up and has other work remove the node, along with what belongs to it. Work whose outcome is not known
@@ -238,7 +243,7 @@ package final class Hold: Sendable {
     ) async throws(ZooKeeperError) {
         noticeLapse()
         guard finish(.released) else { throw lostError() }
-        stopMonitors()
+        monitors.stop()
         guard !client.lacksConnection else {
             client.cleaner.start(work)
             return
@@ -253,8 +258,8 @@ package final class Hold: Sendable {
 
     /// Gives it up without waiting: for handles that are dropped.
     func abandon() {
-        guard scopes.isLast(ownerLeaves: true), finish(.released) else { return }
-        stopMonitors()
+        guard scopes.isLast(ownerLeaves: true), finish(.released, isRemoving: true) else { return }
+        monitors.stop()
         client.cleaner.start(remove)
     }
 
@@ -273,7 +278,7 @@ package final class Hold: Sendable {
             throw error
         }
         guard finish(.released) else { return }
-        stopMonitors()
+        monitors.stop()
     }
 
     /// Puts another node in the place of the own one, in one transaction. The hold is given up, and its scopes go on under the
@@ -297,7 +302,7 @@ package final class Hold: Sendable {
             lookAgain()
             if error.code == .holdLost { lose(.nodeRemoved) }
             guard error.isOutcomeUnknown else { throw error.code == .holdLost ? lostError() : error }
-            if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { stopMonitors() }
+            if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { monitors.stop() }
             // The old one first: then the transaction has been performed, or never will be.
             client.cleaner.start { [path] client throws(ZooKeeperError) in
                 try await client.deleteIfPresent(path)
@@ -318,7 +323,7 @@ package final class Hold: Sendable {
             client.cleaner.start(discard)
             throw lostError()
         }
-        stopMonitors()
+        monitors.stop()
         new.begin(ownWatch: nil)
         return new
     }
@@ -326,27 +331,51 @@ package final class Hold: Sendable {
     /// The look-out may have kept silent about a removal.
     private func lookAgain() {
         replacement.store(.none, ordering: .releasing)
-        let node = Task.detached(executorPreference: client.runtime.executor) { [self] in await watchOwnNode(path, nil)
-        }
-        monitors.withLock { $0.append(node) }
-        if !isLive { stopMonitors() }
+        lookOut { [self] in await watchOwnNode(path, nil) }
+    }
+
+    /// Sends the first try of a removal, if the hold stands in a queue.
+    private func sendExit() async -> Pending<[OperationResult]>? {
+        guard let exit, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
+        // With a dependent the next holder of this session waits for the answer: nothing is to pass the check behind it.
+        return await exit.send(
+            marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,
+            isQuiet: dependents.load(ordering: .sequentiallyConsistent) == 0, with: client)
     }
 
     /// As a release does.
     @Sendable
     private func remove(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
+        try await remove(after: await sendExit())
+    }
+
+    private func remove(after sent: Pending<[OperationResult]>?) async throws(ZooKeeperError) {
         let isFirst = !hasTriedRemoval.exchange(true, ordering: .acquiringAndReleasing)
-        let wereThere = try await HoldRemoval(nodes: nodes, rule: removal, token: token, marker: marker).run(client)
-        // During a replacement the transaction may have been faster.
-        if isFirst, !wereThere, replacement.load(ordering: .acquiring) == .none {
+        defer { exit?.seat?.leave(.unknown) }
+        func noteRemoval() {
+            // During a replacement the transaction may have been faster.
+            guard isFirst, replacement.load(ordering: .acquiring) == .none else { return }
             wasFoundRemoved.store(true, ordering: .releasing)
         }
+        do throws(ZooKeeperError) {
+            if try await sent?.value() != nil { return exit?.seat?.leave(.deleted) ?? () }
+        } catch {
+            if error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver { throw error }
+            if error.code == .noNode, error.path != marker {
+                noteRemoval()
+                if marker == nil { return }
+            }
+        }
+        let removal = HoldRemoval(nodes: nodes, rule: removal, token: token, marker: marker)
+        if try await !removal.run(client) { noteRemoval() }
     }
 
     // MARK: - Fencing
 
     /// Sends operations that take effect only while the hold lives, in one transaction (S3).
     package func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
+        addDependent()
+        defer { dependents.subtract(1, ordering: .sequentiallyConsistent) }
         try confirm()
         var guards: [WriteOperation] = nodes.map { .check($0.path, version: nil) }
         if case .underVersion(let version) = removal { guards.append(.check(parent, version: version)) }
@@ -362,6 +391,9 @@ package final class Hold: Sendable {
             throw lostError()
         }
     }
+
+    /// Counts something that is going to be checked against its node.
+    func addDependent() { dependents.add(1, ordering: .sequentiallyConsistent) }
 
     /// Ends it if the hold window has closed. A process that has stood still may come here before its look-out has woken.
     func noticeLapse() {

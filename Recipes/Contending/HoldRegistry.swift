@@ -19,10 +19,18 @@ final class HoldRegistry: Sendable {
 
     /// Enters a hold that is about to be granted. Whatever it excludes must have gone in the store: that is told now.
     func insert(_ hold: Hold) {
-        holds.withLock { holds in
-            for node in hold.nodes { holds[place(of: node, hold), default: []].append(hold) }
+        let isAlone = holds.withLock { holds in
+            hold.nodes.reduce(true) { isAlone, node in
+                Self.append(hold, to: &holds[place(of: node, hold), default: []]) && isAlone
+            }
         }
-        tellOvertaken(by: hold)
+        if !isAlone { tellOvertaken(by: hold) }
+    }
+
+    /// Returns whether it is the only one.
+    private static func append(_ hold: Hold, to holds: inout [Hold]) -> Bool {
+        holds.append(hold)
+        return holds.count == 1
     }
 
     /// Tells those that this hold excludes that they are lost.
@@ -47,9 +55,9 @@ final class HoldRegistry: Sendable {
     func remove(_ hold: Hold) {
         holds.withLock { holds in
             for node in hold.nodes {
-                let place = place(of: node, hold)
-                holds[place]?.removeAll { $0 === hold }
-                if holds[place]?.isEmpty == true { holds[place] = nil }
+                guard let index = holds.index(forKey: place(of: node, hold)) else { continue }
+                holds.values[index].removeAll { $0 === hold }
+                if holds.values[index].isEmpty { holds.remove(at: index) }
             }
         }
     }

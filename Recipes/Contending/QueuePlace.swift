@@ -21,7 +21,7 @@ package struct QueuePlace: Hashable, Sendable {
         var ahead = 0
         var isBehindOwnHold = false
         for text in names {
-            if text == own.text {
+            if text.isSameNode(as: own.text) {
                 isPresent = true
                 continue
             }

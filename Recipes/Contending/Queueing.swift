@@ -8,13 +8,13 @@ import ConclaveCore
 ///   ┌───────────────────── the own node has been removed: a new id ─────────────────────┐
 ///   ▼                                                                                   │
 /// stand ──▶ advance ───────────────────────────────▶ settle ──────────▶ renew ──▶ first
-/// create    list, wait for the one in the way, list   lost holds' delays  a term above all before
+/// create    list, wait for the one in the way         lost holds' delays  a term above all before
 /// ```
 ///
 /// Rules, with the promises of the safety statement that rest on them:
 /// - a node counts as ours only if its owner is this session (S6);
-/// - the place is given only after a listing that shows the node first among those it must wait for, while the hold window is
-///   open, and every event leads to a new listing (S1, S8);
+/// - the place is given only while the hold window is open, and only if a listing shows the node first among those it must wait
+///   for, or the one before it has said so when it left (``QueueExit``); every other event leads to a listing (S1, S8);
 /// - only the node directly in the way is watched: releasing wakes one waiter (S8);
 /// - every way out that is not a hold removes the node, or, where its name is not known, whatever bears the id (S7).
 final class Queueing {
@@ -23,6 +23,8 @@ final class Queueing {
         let name: ContenderName
         /// The transaction that created it: the fencing token.
         let czxid: Zxid
+        /// Whether it has taken the number of an older node, so that nodes behind it have lower tokens.
+        var isReplacement = false
     }
 
     /// Where an attempt has come to.
@@ -48,8 +50,9 @@ final class Queueing {
     private var mayHaveTakenOver = false
     /// Whether the servers refuse a takeover for a reason that stays: then the own turn is waited for.
     private var isTakeoverRefused = false
-    /// The own node while there is a watch on it, and which writes to it a listing has followed.
-    private var watched: (name: String, isArmed: Bool, version: Int32)?
+    private let lookout: QueueLookout
+    /// Whether the last look has shown that nobody is before the own node, also no reader.
+    private var isLowest = false
     /// Children that only look like contenders.
     private var strangers = Strangers()
     /// What holds that ended without a release have left.
@@ -58,6 +61,8 @@ final class Queueing {
     private(set) var isDated = false
     /// Whether there is a child that is named like the node of a first-come lock.
     private var mayHaveFirstComer = false
+    /// Whether a leader offers its place to somebody.
+    private var hasOffers = false
     private var rounds = 0
 
     init(
@@ -71,6 +76,9 @@ final class Queueing {
         self.identity = identity
         self.report = report
         id = AttemptID(drawnBy: attempt.client)
+        // Candidates change places, so they form no line.
+        let role = kind == .latch ? nil : LocalLine.Role(isShared: isShared, looksShared: kind.isShared)
+        lookout = QueueLookout(attempt, at: attempt.path, trusting: .init(role, hasReport: report != nil, attempt))
     }
 
     /// Competes until the own node is first and may be granted.
@@ -98,6 +106,11 @@ final class Queueing {
         }
     }
 
+    /// The node holds: how it is to be given up.
+    func granted(_ own: Node) -> QueueExit {
+        lookout.granted(node(own.name.text), isFirst: isLowest && !own.isReplacement)
+    }
+
     var client: ZooKeeperClient { attempt.client }
 
     func node(_ name: String) -> String { NodePath.text(of: name, below: attempt.path) }
@@ -118,15 +131,10 @@ final class Queueing {
     private func stand() async throws(ZooKeeperError) -> Node {
         while true {
             do throws(ZooKeeperError) {
-                let made = try await client.create(
-                    node("_c_\(id.text)-\(kind.rawValue)"), identity, mode: .ephemeralSequential, acl: attempt.acl)
+                let made = try await lookout.enter(node("_c_\(id.text)-\(kind.rawValue)"), identity)
                 if let own = try accept(made.path, made.stat) { return own }
                 id = id.next
             } catch {
-                if error.code == .noNode {
-                    try await makeParent()
-                    continue
-                }
                 do throws(ZooKeeperError) {
                     try await attempt.recover(from: error)
                     if let own = try await find(id) { return own }
@@ -135,15 +143,6 @@ final class Queueing {
                     throw end
                 }
             }
-        }
-    }
-
-    private func makeParent() async throws(ZooKeeperError) {
-        do throws(ZooKeeperError) {
-            try await attempt.makeParents(attempt.path)
-        } catch {
-            // What exists already is tolerated, so the next create may ask for it again.
-            try await attempt.recover(from: error)
         }
     }
 
@@ -185,15 +184,19 @@ final class Queueing {
 
     /// Waits until nobody is in the way. Removes the own node if it does not come to that.
     private func advance(_ start: Node) async throws(ZooKeeperError) -> Progress {
-        var own = start
+        var (own, mustList) = (start, lookout.hasAsked)
         do throws(ZooKeeperError) {
             while true {
                 do throws(ZooKeeperError) {
-                    switch try judge(own, among: try await list(before: own.name)) {
+                    let lists = exchange(&mustList, with: true)
+                    switch lists ? try judge(own, among: try await list(before: own.name)) : .behind(nil) {
                     case .free:
                         if mayHaveFirstComer { try await FirstComers.refuseHolder(at: attempt.path, with: client) }
                         if try await attempt.isWindowOpen() { return .first(own) }
-                    case .behind(let obstacle): try await wait(behind: obstacle, own)
+                    case .behind(let obstacle):
+                        if try await isFreed(own, behind: obstacle), try await attempt.isWindowOpen() {
+                            return .first(own)
+                        }
                     case .busy:
                         await leave(own)
                         return .busy
@@ -205,6 +208,7 @@ final class Queueing {
                         mayHaveTakenOver = false
                         guard let new else { return .lost }
                         (own, id) = (new, id.next)
+                        own.isReplacement = true
                     }
                 } catch {
                     // Without the parent there is no node below it.
@@ -221,7 +225,8 @@ final class Queueing {
     /// What a listing says to the own node.
     private enum Judgement {
         case free
-        case behind(ContenderName)
+        /// `nil` before the first listing.
+        case behind(ContenderName?)
         case busy
         /// The first in the queue offers its place.
         case offered(ContenderName)
@@ -236,11 +241,14 @@ final class Queueing {
         if let report {
             report.tell(QueuePosition(ahead: place.ahead, total: names.count { ContenderName($0) != nil }))
         }
-        guard let obstacle = place.obstacle else { return .free }
+        guard let obstacle = place.obstacle else {
+            isLowest = !isShared || QueuePlace(of: own.name, isShared: false, among: names)?.ahead == 0
+            return .free
+        }
         if attempt.isTry { return .busy }
         // Whoever stands in the way waits, directly or through others, for what this task tree itself holds.
         if place.isBehindOwnHold { throw ZooKeeperError(.selfDeadlock, path: attempt.path) }
-        if !isTakeoverRefused, names.contains(where: HandOver.isOffer),
+        if !isTakeoverRefused, hasOffers,
             let first = names.lazy.compactMap(ContenderName.init).min(),
             let offer = HandOver.offerName(from: first.text, to: own.name.text), names.contains(offer)
         {
@@ -251,35 +259,28 @@ final class Queueing {
 
     /// The names of the children, without those that do not contend.
     private func list(before own: ContenderName?) async throws(ZooKeeperError) -> [String] {
-        let names = try await client.children(of: attempt.path).names
-        try await strangers.look(at: names, below: attempt.path, before: own, with: client)
+        let names = try await lookout.names()
+        // One pass over a long queue tells that there is nothing else to look for.
+        let others = names.filter { !Strangers.isUsual($0) || HoldMarker($0) != nil }
+        try await strangers.look(at: others, below: attempt.path, before: own, with: client)
         if own != nil {
-            orphans = LockDelay.orphans(among: names, below: attempt.path)
-            isDated = names.contains(HandOver.dateName)
-            mayHaveFirstComer = names.contains(FirstComers.nodeName)
+            orphans = others.isEmpty ? [] : LockDelay.orphans(among: names, below: attempt.path)
+            isDated = others.contains(HandOver.dateName)
+            mayHaveFirstComer = others.contains(FirstComers.nodeName)
+            hasOffers = others.contains(where: HandOver.isOffer)
         }
         return strangers.without(names)
     }
 
-    /// Waits until a new listing may bring news: the one in the way has gone, or something has happened to the own node.
-    private func wait(behind obstacle: ContenderName, _ own: Node) async throws(ZooKeeperError) {
-        guard try await attempt.watchExists(node(obstacle.text)) != nil else { return }
-        let (path, name) = (node(own.name.text), own.name.text)
-        if watched?.name != name || watched?.isArmed == false {
-            guard let stat = try await attempt.watchExists(path) else { return }
-            // As made the node has version 0. A leader that handed over between the listing and the watch is heard by
-            // neither: listing again tells.
-            let listed = watched?.name == name ? watched?.version : 0
-            watched = (name, true, stat.version)
-            guard stat.version == listed else { return }
-        }
-        while true {
-            if let changed = try await attempt.wait(upTo: report?.interval) {
-                if changed.isSameNode(as: path) { watched?.isArmed = false }
-                return
-            }
+    /// Waits; `false` if only a listing tells what has happened.
+    private func isFreed(_ own: Node, behind obstacle: ContenderName?) async throws(ZooKeeperError) -> Bool {
+        let news = try await lookout.wait(own.name, behind: obstacle, every: report?.interval) {
             await tellPosition(own)
         }
+        guard news == .free else { return false }
+        // The one before has seen to all that.
+        (orphans, isDated, isLowest) = ([], false, !isShared)
+        return true
     }
 
     /// For whoever is woken only when the one directly before it goes. A look that fails is left out.
@@ -309,7 +310,7 @@ final class Queueing {
             guard case .dataSet(let stat)? = results.last else {
                 throw ZooKeeperError(.protocolViolation, path: node(name))
             }
-            return try accept(node(name), stat)
+            return try accept(node(name), stat).map { Node(name: $0.name, czxid: $0.czxid, isReplacement: true) }
         } catch {
             if error.isOutcomeUnknown || error.isSessionOver || error.code.isWorthReconnecting { throw error }
             // Refused: the offer or one of the nodes has gone, or has it been answered by another.
@@ -353,7 +354,7 @@ final class Queueing {
 
     /// Removes the own node in the background, and what a takeover may have put in its place.
     func abandon(_ own: Node) {
-        attempt.remove(node(own.name.text))
+        lookout.abandon(node(own.name.text))
         if mayHaveTakenOver { sweep(id.next) }
     }
 

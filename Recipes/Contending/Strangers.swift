@@ -59,11 +59,17 @@ package struct Strangers: Hashable, Sendable {
 
     /// Curator's protected form, which is ours too, and kazoo's.
     static func isUsual(_ name: String) -> Bool {
-        let bytes = name.utf8
-        // Ids are drawn with persistent nodes of that form.
-        if bytes.starts(with: "_c_".utf8) { return !bytes.dropLast(10).reversed().starts(with: "-id-".utf8.reversed()) }
-        guard bytes.count > 40 else { return false }
-        let tail = bytes.dropFirst(32)
-        return tail.starts(with: "__lock__".utf8) || tail.starts(with: "__rlock__".utf8)
+        var name = name
+        return name.withUTF8 { bytes in
+            func has(_ word: StaticString, at place: Int) -> Bool {
+                word.withUTF8Buffer { word in
+                    place >= 0 && place + word.count <= bytes.count
+                        && word.indices.allSatisfy { bytes[place + $0] == word[$0] }
+                }
+            }
+            // Ids are drawn with persistent nodes of that form.
+            if has("_c_", at: 0) { return !has("-id-", at: bytes.count - 14) }
+            return bytes.count > 40 && (has("__lock__", at: 32) || has("__rlock__", at: 32))
+        }
     }
 }

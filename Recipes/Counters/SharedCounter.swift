@@ -14,8 +14,8 @@ public import ConclaveCore
 ///   node and no data stand for 0. A counter that somebody else has made with 4 bytes (`DistributedAtomicInteger`,
 ///   `SharedCount`, kazoo's `Counter` with `support_curator`) keeps them, and its range.
 ///   ``SequentialIDs/Form/blocks(of:)`` counts in 8 bytes.
-/// - **Contention**: a change that somebody overtook is tried again, first at once, then after random waits that
-///   double up to 50 ms; the more tasks add at once, the longer each takes.
+/// - **Contention**: concurrent changes of one client are made in their order, with one write. A write that another client
+///   overtook is tried again, first at once, then after random waits that double up to 50 ms.
 /// - **Lost connections**: changes wait until the connection is back. A write whose answer was lost is made again only if
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.
@@ -56,7 +56,7 @@ public struct SharedCounter: Sendable {
     /// - Throws: `dataInconsistency` if the node holds something else; else what the request threw.
     public func get() async throws(ZooKeeperError) -> Int64 {
         let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: path) }
-        return try node.map(decode)?.number ?? 0
+        return try node.map(self.node.decode)?.number ?? 0
     }
 
     /// Adds to the counter; negative amounts subtract.
@@ -100,102 +100,16 @@ public struct SharedCounter: Sendable {
     /// are skipped and counted. See ``SharedConfiguration/updates``.
     public var updates: SharedConfiguration<Int64>.Updates { value.updates }
 
-    // MARK: - Changing
-
-    /// Writes what is to stand in the place of the number; `nil` leaves it as it is.
-    ///
-    /// - Parameter next: takes what the counter shows; is asked again whenever somebody else was faster.
+    /// - Parameter next: see ``CounterNode/Edit``.
     private func change(
         _ timeout: Duration?, _ next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?
     ) async throws(ZooKeeperError) -> Change {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         return try await Attempt.run(sessions, at: path, acl: acl, by: deadline) {
             attempt throws(ZooKeeperError) in
-            var overtaken = 0
-            while true {
-                let node = try await read(attempt)
-                let (before, form) = try decode(node)
-                guard let after = try next(before) else { return Change(before: before, after: before) }
-                guard let bytes = form.encode(after) else {
-                    throw ZooKeeperError(.sequenceExhausted, path: path, message: "the counter has 4 bytes only")
-                }
-                guard try await keep(node.stat, attempt) else { continue }
-                if try await write(bytes, over: node.stat, attempt) { return Change(before: before, after: after) }
-                overtaken += 1
-                if let pause = Self.pause(afterOvertaken: overtaken, random: attempt.client.runtime.random()) {
-                    _ = try await attempt.wait(upTo: pause)
-                }
-            }
+            try await node.change(by: next, alone: deadline.isImmediate, attempt)
         }
     }
 
-    /// How long to wait after others were faster so often: the first time not at all, then at random, so that contenders
-    /// part, with a limit that doubles up to 50 ms.
-    static func pause(afterOvertaken count: Int, random: UInt64) -> Duration? {
-        guard count > 1 else { return nil }
-        let longest = min(500 << min(count - 2, 10), 50_000)
-        return .microseconds(random % UInt64(longest) + 1)
-    }
-
-    private func decode(_ node: NodeData) throws(ZooKeeperError) -> (number: Int64, form: CounterForm) {
-        guard let counter = CounterForm.decode(node.bytes) else {
-            throw IDNodes.noCounter(node.bytes, at: path, for: "a counter")
-        }
-        return counter
-    }
-
-    /// Reads the node, which is made with 0 if there is none.
-    private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
-        while true {
-            do throws(ZooKeeperError) {
-                if let node = try await attempt.client.dataIfPresent(at: path) { return node }
-                _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
-            } catch {
-                // Else somebody else has made it.
-                if error.code != .nodeExists { try await attempt.recover(from: error) }
-            }
-        }
-    }
-
-    /// Sees to it that the node stays; `false` if it has to be read again.
-    private func keep(_ stat: Stat, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
-        do throws(ZooKeeperError) {
-            try await LastingNode(attempt.client, at: path, acl: acl).keep(stat)
-            return true
-        } catch {
-            if error.code != .noNode { try await attempt.recover(from: error) }
-            return false
-        }
-    }
-
-    /// Writes over what was read; `false` if somebody else was faster.
-    ///
-    /// It names the version that was read, so a repeated write can never be performed twice: if the first was performed,
-    /// the second is refused. Only when somebody has written since is it impossible to tell whether this write was among
-    /// those performed; then the outcome is unknown, and nothing more is changed.
-    private func write(
-        _ bytes: [UInt8], over read: Stat, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> Bool {
-        var isRepeated = false
-        while true {
-            do throws(ZooKeeperError) {
-                let now = isRepeated ? try await attempt.client.exists(path) : read
-                if now?.czxid == read.czxid, now?.version == read.version {
-                    try await attempt.client.setData(at: path, to: bytes, version: read.version)
-                    return true
-                }
-            } catch {
-                if error.code != .badVersion, error.code != .noNode {
-                    try await attempt.recover(from: error)
-                    isRepeated = true
-                    continue
-                }
-            }
-            guard isRepeated else { return false }
-            // Whatever overtook a repeated write may have been the first one.
-            throw ZooKeeperError(
-                .connectionLoss, path: path,
-                message: "the connection was lost and the counter has changed since: the outcome is unknown")
-        }
-    }
+    private var node: CounterNode { CounterNode(path: path, acl: acl) }
 }

@@ -33,8 +33,6 @@ package enum HandOver {
 
     /// What takes the place of a node that stands in the queue: a node of another id with the same number.
     package static func successor(of name: ContenderName, attempt: AttemptID) -> String {
-        let digits = String(name.sequence)
-        let number = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
-        return "_c_\(attempt.text)-\(ContenderKind.latch.rawValue)\(number)"
+        "_c_\(attempt.text)-\(ContenderKind.latch.rawValue)\(ContenderName.digits(of: name.sequence))"
     }
 }

@@ -29,7 +29,7 @@ extension Queueing {
             do throws(ZooKeeperError) {
                 if !isCertain {
                     if let stat = try await client.exists(new) {
-                        current = Node(name: successor, czxid: stat.czxid)
+                        current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
                     } else if try await client.exists(old) == nil {
                         return .lost
                     }
@@ -43,7 +43,7 @@ extension Queueing {
                         guard case .dataSet(let stat)? = results.last else {
                             throw ZooKeeperError(.protocolViolation, path: new)
                         }
-                        current = Node(name: successor, czxid: stat.czxid)
+                        current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
                     } else if own.czxid > date.mzxid {
                         attempt.client.cleaner.start { client throws(ZooKeeperError) in
                             do throws(ZooKeeperError) {

@@ -42,6 +42,11 @@ struct ArmedWatches: Sendable {
         watch.whenSettled { [inbox, number = lastNumber] in inbox.put((place, number)) }
     }
 
+    /// Wakes whoever waits, without a watch.
+    var bell: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.bellNumber)) } }
+
+    private static var bellNumber: UInt64 { 0 }
+
     /// Hands over a watch to somebody who waits for it elsewhere.
     mutating func take(_ path: String, _ kind: Kind) -> Watch? {
         places[Key(kind: kind, path: NodeName(path))].flatMap { take(at: $0) }?.watch
@@ -57,13 +62,14 @@ struct ArmedWatches: Sendable {
 
     /// Waits until one fires, or the time is over; a watch that is heard is armed no more.
     ///
-    /// - Returns: its path; `nil` when the time is over.
+    /// - Returns: its path, or `rung` for the ``bell``; `nil` when the time is over.
     mutating func wait(
-        upTo limit: Duration?, on runtime: any ClientRuntime
+        upTo limit: Duration?, on runtime: any ClientRuntime, whenRung rung: String = "/"
     ) async throws(ZooKeeperError) -> String? {
         let deadline = limit.map { runtime.now.advanced(by: $0) }
         while true {
             guard let (place, number) = try await inbox.next(by: deadline, on: runtime) else { return nil }
+            if number == Self.bellNumber { return rung }
             // With another number it has been replaced since.
             guard entries[place]?.number == number, let entry = take(at: place) else { continue }
             _ = try await entry.watch.fired()

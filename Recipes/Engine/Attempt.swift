@@ -29,7 +29,7 @@ final class Attempt {
     /// A try does not wait: not for others, and not for a connection.
     let isTry: Bool
     /// The same for a recipe that has no try of its own: it throws `deadlineExceeded` where it would wait.
-    private let isImmediate: Bool
+    let isImmediate: Bool
     /// What instruments hear of it; `nil` for nothing.
     let telling: Telling?
     private var hasToldWaiting = false
@@ -153,8 +153,12 @@ final class Attempt {
     // MARK: - Watches
 
     /// The facts of a node or `nil`, and a watch for ``wait(upTo:)`` that sees it made, changed and deleted.
-    func watchExists(_ path: String) async throws(ZooKeeperError) -> Stat? {
-        let (stat, watch) = try await client.watchExists(path)
+    ///
+    /// - Parameter asked: the request, if it has travelled with others.
+    func watchExists(
+        _ path: String, asked: Pending<(stat: Stat?, change: Watch)>? = nil
+    ) async throws(ZooKeeperError) -> Stat? {
+        let (stat, watch) = if let asked { try await asked.value() } else { try await client.watchExists(path) }
         arm(watch, .existence)
         return stat
     }
@@ -184,9 +188,17 @@ final class Attempt {
         return children
     }
 
-    private func arm(_ watch: Watch, _ kind: ArmedWatches.Kind) {
+    /// Keeps a watch for ``wait(upTo:)``.
+    func arm(_ watch: Watch, _ kind: ArmedWatches.Kind) {
         if watches == nil { watches = ArmedWatches() }
         watches?.arm(watch, kind)
+    }
+
+    /// Ends one ``wait(upTo:)``, now or later, as a watch on the attempt's path would; on any thread.
+    var bell: @Sendable () -> Void {
+        let armed = watches ?? ArmedWatches()
+        watches = armed
+        return armed.bell
     }
 
     /// Waits until a watch fires, also one that has fired before.
@@ -203,7 +215,7 @@ final class Attempt {
         var armed = watches ?? ArmedWatches()
         watches = nil
         defer { watches = armed }
-        return try await armed.wait(upTo: limit, on: client.runtime)
+        return try await armed.wait(upTo: limit, on: client.runtime, whenRung: path)
     }
 
     /// Hands over the watch that is armed on a node's existence, if there is one.

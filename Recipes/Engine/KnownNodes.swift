@@ -38,5 +38,9 @@ final class KnownNodes: SessionLocal {
     let lasting = Table<Lasting>()
     /// The version at which a node was found fit to give out sequence numbers as ids; `nil` inside if it cannot be read.
     let idVersions = Table<Int32?>()
+    /// Until when a parent is taken to exist; see ``ParentGuess``.
+    let parents = Table<Instant>()
+    /// The revisions in a value's history as this session's last publication has left them.
+    let histories = Table<ClosedRange<Int32>>()
     let firstCome = Table<FirstComeParent.Sight>()
 }

@@ -48,6 +48,17 @@ enum Parents {
         throw ZooKeeperError(.noNode, path: path, message: "the parent nodes were deleted repeatedly")
     }
 
+    /// Adds the creates of a node and of its nearest ancestors, from the top down; those that exist refuse theirs.
+    ///
+    /// - Returns: the answer for the node itself; `nil` for the root.
+    @discardableResult
+    static func provide(
+        _ path: String, levels: Int, in pipeline: inout Pipeline, mode: CreateMode, acl: [ACL]
+    ) -> Pending<CreatedNode>? {
+        let nodes = sequence(first: NodePath(path), next: \.parent).prefix(levels).filter { $0 != .root }
+        return nodes.reversed().map { pipeline.provide($0.text, mode: mode, acl: acl) }.last
+    }
+
     /// Makes a lasting node with `create`; if its parent is missing, that too, persistent, and the node again.
     static func around<R>(
         _ path: String, with client: ZooKeeperClient, acl: [ACL], _ create: () async throws(ZooKeeperError) -> R

@@ -36,7 +36,7 @@ extension ZooKeeperClient {
     }
 
     /// Returns when there is an outcome or the connection is lost, or after a moment. Not reached by cancellation.
-    private func lastAnswer<Value>(_ outcome: OneShot<Value>) async {
+    func lastAnswer<Value>(_ outcome: OneShot<Value>) async {
         await Task.detached(executorPreference: runtime.executor) {
             await withTaskGroup(of: Void.self) { group in
                 // They throw only when cancelled, because another one of them has returned.

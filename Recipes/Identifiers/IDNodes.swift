@@ -5,7 +5,16 @@ import ConclaveCore
 ///
 /// The node's data is ``marker``, which says two things: the node stays (``LastingNode``), and its ids are not drawn in blocks.
 /// A node that holds a value keeps it, and is pinned.
-struct IDNodes: Sendable {
+struct IDNodes: Hashable, Sendable {
+    /// The wish for one id.
+    private struct Draw: BatchedCall {
+        typealias Answer = Int64
+        static var width: Int { 4 }
+        static var awaitsLastAnswer: Bool { false }
+        let key: IDNodes
+        var share: Int { 1_000 / RecipeLimits.putBatch.value }
+    }
+
     private static let marker = RecipeMarks.sequentialIDs
 
     let path: String
@@ -25,10 +34,27 @@ struct IDNodes: Sendable {
 
     /// - Parameter sessions: whose next session cleans up if this one is lost.
     func draw(_ client: ZooKeeperClient, from sessions: any SessionSource) async throws(ZooKeeperError) -> Int64 {
+        let drawn = try await CallBatcher.run(Draw(key: self), with: client) { tickets in
+            do throws(ZooKeeperError) {
+                let nodes = try await draw(tickets.count, client, sessions)
+                for (ticket, node) in zip(tickets, nodes) { ticket.answer(id(of: node)) }
+            } catch {
+                for ticket in tickets { ticket.answer(.failure(error)) }
+            }
+        }
+        guard let drawn else { throw ZooKeeperError(.cancelled, path: path) }
+        return drawn
+    }
+
+    /// Makes so many nodes in one transaction, and deletes those that are not to stay.
+    private func draw(
+        _ count: Int, _ client: ZooKeeperClient, _ sessions: any SessionSource
+    ) async throws(ZooKeeperError) -> [String] {
         let attempt = AttemptID(drawnBy: client)
-        let node: String
+        let nodes: [String]
         do {
-            node = try await create(NodePath.text(of: areKept ? "id-" : "_c_\(attempt.text)-id-", below: path), client)
+            let name = NodePath.text(of: areKept ? "id-" : "_c_\(attempt.text)-id-", below: path)
+            nodes = try await create(count, name, client)
         } catch {
             // A node of a session that was lost stays too: it is persistent.
             if !areKept, error.isOutcomeUnknown || error.code == .sessionExpired {
@@ -38,15 +64,17 @@ struct IDNodes: Sendable {
             }
             throw error
         }
-        let number = ContenderName(NodeName(ofNodeAt: node).text)?.sequence
-        // Servers stay at the last number, so the end comes before it.
-        let isGood = number.map((0...ContenderName.lastSequence).contains) ?? false
-        if !areKept || !isGood { await delete(node, client) }
-        guard let number else {
-            throw ZooKeeperError(.protocolViolation, path: node, message: "the server appended no number")
+        let doomed = !areKept ? nodes : nodes.filter { if case .failure = id(of: $0) { true } else { false } }
+        if !doomed.isEmpty { await delete(doomed, client) }
+        return nodes
+    }
+
+    private func id(of node: String) -> Result<Int64, ZooKeeperError> {
+        guard let number = ContenderName(node)?.sequence else {
+            return .failure(ZooKeeperError(.protocolViolation, path: node, message: "the server appended no number"))
         }
-        guard isGood else { throw exhausted }
-        return Int64(number)
+        // Servers stay at the last number, so the end comes before it.
+        return (0...ContenderName.lastSequence).contains(number) ? .success(Int64(number)) : .failure(exhausted)
     }
 
     private var exhausted: ZooKeeperError {
@@ -56,20 +84,21 @@ struct IDNodes: Sendable {
                 "the path has given out ids up to \(ContenderName.lastSequence); use a fresh path, or ids in blocks")
     }
 
-    /// Makes the sequential node, below the very node that was found fit.
-    private func create(_ name: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> String {
+    /// Makes the sequential nodes, below the very node that was found fit.
+    private func create(_ count: Int, _ name: String, _ client: ZooKeeperClient) async throws(ZooKeeperError)
+        -> [String]
+    {
         let versions = client.locals[KnownNodes.self].idVersions
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
                 let version = if let known = versions[path] { known } else { try await prepare(client) }
                 versions[path] = .some(version)
                 let check = version.map { [WriteOperation.check(path, version: $0)] } ?? []
-                let results = try await client.transaction(
-                    check + [.create(name, [], mode: .persistentSequential, acl: acl)])
-                guard case .created(let node, _)? = results.last else {
-                    throw ZooKeeperError(.protocolViolation, path: path)
-                }
-                return node
+                let create = WriteOperation.create(name, [], mode: .persistentSequential, acl: acl)
+                let results = try await client.transaction(check + Array(repeating: create, count: count))
+                let nodes = results.compactMap { if case .created(let node, _) = $0 { node } else { nil } }
+                guard nodes.count == count else { throw ZooKeeperError(.protocolViolation, path: path) }
+                return nodes
             } catch {
                 if error.code == .nodeExists, error.path != path { throw exhausted }
                 // The node has been made, written or removed meanwhile.
@@ -121,9 +150,14 @@ struct IDNodes: Sendable {
     }
 
     /// Deletes in the background; beyond the limit the caller waits, so that deletions keep up with numbers.
-    private func delete(_ node: String, _ client: ZooKeeperClient) async {
+    private func delete(_ nodes: [String], _ client: ZooKeeperClient) async {
         let deletion = client.cleaner.start { client throws(ZooKeeperError) in
-            try await client.deleteIfPresent(node)
+            do throws(ZooKeeperError) {
+                if nodes.count > 1 { return _ = try await client.transaction(nodes.map { .delete($0) }) }
+            } catch let error where error.code == .noNode {
+                // Somebody has removed one, or an answer was lost.
+            }
+            for node in nodes { try await client.deleteIfPresent(node) }
         }
         if client.cleaner.runningCount >= RecipeLimits.pendingDeletions.value { await client.wait(for: deletion) }
     }

@@ -114,6 +114,7 @@ extension Sequencer: Codable {
 extension Hold {
     /// One for each node.
     var sequencers: [Sequencer] {
+        addDependent()
         let version: Int32? = if case .underVersion(let version) = removal { version } else { nil }
         let chroot = client.chroot == "/" ? "" : client.chroot
         return nodes.map { node in

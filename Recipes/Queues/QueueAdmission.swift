@@ -59,10 +59,12 @@ struct QueueAdmission {
     }
 
     /// Whether the next child of a node gets a number that an item may have.
-    ///
-    /// `cversion` is twice the number of children ever made, less the number of those there are.
     static func hasNumbers(_ queue: Stat?) -> Bool {
-        guard let queue else { return true }
-        return UInt32(bitPattern: queue.cversion &+ queue.numChildren) >> 1 <= QueueItemName.lastSequence
+        queue.map { nextNumber(of: $0) <= QueueItemName.lastSequence } ?? true
+    }
+
+    /// The number of a node's next child: `cversion` is twice the number of children ever made, less the number of those there are.
+    static func nextNumber(of queue: Stat) -> Int32 {
+        Int32(UInt32(bitPattern: queue.cversion &+ queue.numChildren) >> 1)
     }
 }

@@ -2,6 +2,31 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
+/// The items of one call that go into one transaction, with those of other calls.
+private struct QueuePut: BatchedCall {
+    /// The number of the last item of the transaction, if it is known.
+    typealias Answer = Int32?
+    static var width: Int { 4 }
+    static var awaitsLastAnswer: Bool { true }
+
+    /// The mark and the parents get the access list of the first call.
+    struct Key: Hashable {
+        let path: NodeName
+        let acl: [ACL]
+    }
+
+    let key: Key
+    let creates: [WriteOperation]
+    /// Whether the queue was found not to exist.
+    let isFirst: Bool
+
+    var share: Int {
+        var bytes = 0
+        for case .create(let path, let data, _, _) in creates { bytes += path.utf8.count + (data?.count ?? 0) }
+        return max(creates.count * 1_000 / RecipeLimits.putBatch.value, bytes * 1_000 / RecipeLimits.sharedBytes.value)
+    }
+}
+
 extension QueueCore {
     /// The most items, and bytes, of one transaction.
     static var batchLimit: Int { RecipeLimits.putBatch.value }
@@ -39,7 +64,7 @@ extension QueueCore {
                 }
                 guard isPut else { return false }
             } catch {
-                guard error.code == .badArguments else { throw error }
+                guard error.code == .badArguments, !(error.underlying is UnknownOutcome) else { throw error }
                 guard creates.count > 1 else { throw refusal(of: rest.first?.count ?? 0, error) }
                 // The servers may take less at once than others do: each item may still fit.
                 countLimit = creates.count / 2
@@ -81,26 +106,56 @@ extension QueueCore {
         _ creates: [WriteOperation], insists: Bool, _ expiry: Expiry
     ) async throws(ZooKeeperError) -> Bool {
         try await awaitConnection()
+        var isFirst = false
         let hasRoom = try await producer.admit(
-            creates.count, limit: settings.limit, at: settings.path, insists: insists, look: lookSurely)
+            creates.count, limit: settings.limit, at: settings.path, insists: insists
+        ) {
+            () async throws(ZooKeeperError) in
+            let look = try await lookSurely()
+            isFirst = look.queue == nil
+            return look
+        }
         guard hasRoom else { return false }
         var sequence: Int32?
         defer { producer.finish(creates.count, sequence: sequence) }
-        let padding = QueueRoom.padding(for: creates, rootBytes: client.chroot.utf8.count)
         do throws(ZooKeeperError) {
-            let results = try await client.runToEnd { () async throws(ZooKeeperError) in
-                try await self.performOnce(creates, padding: padding)
+            let put = QueuePut(
+                key: .init(path: NodeName(settings.path), acl: settings.acl), creates: creates, isFirst: isFirst)
+            if let last = try await CallBatcher.run(put, with: client, { await self.put($0) }) {
+                sequence = last
+                return true
             }
-            if case .created(let path, _)? = results?.last {
-                sequence = ContenderName(NodeName(ofNodeAt: path).text)?.sequence
-            }
-            return true
         } catch {
             guard error.code == .cancelled, expiry.isSet else { throw error }
             throw ZooKeeperError(
                 .operationTimeout, path: settings.path,
                 message: "no answer came in time; whether the servers have done it is not known")
         }
+        throw ZooKeeperError(.cancelled, path: settings.path)
+    }
+
+    /// Puts the items of several calls in one transaction; call by call if the servers refuse that.
+    private func put(_ tickets: [BatchTicket<QueuePut>]) async {
+        let padding = QueueRoom.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
+        var sent = tickets
+        do throws(ZooKeeperError) {
+            // The batch may have waited for others. What has not been sent can go on with the next session.
+            try await awaitConnection()
+            let results = try await performOnce(padding: padding, isFirst: tickets.contains(where: \.call.isFirst)) {
+                sent = tickets.filter(\.isAwaited)
+                return sent.flatMap(\.call.creates)
+            }
+            var sequence: Int32?
+            if case .created(let path, _)? = results?.last { sequence = ContenderName(path)?.sequence }
+            for ticket in sent { ticket.answer(.success(sequence)) }
+        } catch {
+            if sent.count > 1, !error.isOutcomeUnknown, !error.isSessionOver, !(error.underlying is UnknownOutcome) {
+                for ticket in sent where ticket.isAwaited { await put([ticket]) }
+            } else {
+                for ticket in sent { ticket.answer(.failure(error)) }
+            }
+        }
+        for ticket in tickets where !ticket.isAwaited { ticket.answer(.failure(ZooKeeperError(.cancelled))) }
     }
 
     /// See ``look()``; through lost connections.

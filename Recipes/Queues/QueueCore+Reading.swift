@@ -15,20 +15,26 @@ struct QueueGot<Item: QueueItem>: Sendable {
 extension QueueCore {
     /// Items to try, read before or now; none if there are none. What cannot be handed out goes to the dead letters.
     ///
-    /// - Parameter claims: whether they are to be claimed: whoever claims leaves out what others have.
-    func draw(upTo count: Int, claims: Bool) async throws(ZooKeeperError) -> [QueueGot<Item>] {
+    /// - Parameters:
+    ///   - claims: whether they are to be claimed: whoever claims leaves out what others have.
+    ///   - sighting: what the caller has seen when it waited; it stands for the first listing.
+    func draw(upTo count: Int, claims: Bool, from sighting: QueueSighting? = nil) async throws(ZooKeeperError)
+        -> [QueueGot<Item>]
+    {
         try await awaitConnection()
         let earlier = state.withLock { state in
             if state.incarnation?.isCurrent == false {
                 state.incarnation = nil
                 state.window.reset()
             }
+            state.draws += 1
             return state.window.searches
         }
+        var sighting = sighting
         while true {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             if candidates.isEmpty {
-                let (number, hasFound) = try await readAhead(upTo: count, claims: claims)
+                let (number, hasFound) = try await readAhead(upTo: count, claims: claims, sighting.take())
                 // A search that began before this call may have missed what was put in between.
                 guard hasFound || number <= earlier else { return [] }
             } else {
@@ -42,11 +48,16 @@ extension QueueCore {
     /// Searches once for all who wait for it.
     ///
     /// - Returns: the number of the search, and whether there is anything free.
-    private func readAhead(upTo count: Int, claims: Bool) async throws(ZooKeeperError) -> (Int, Bool) {
+    private func readAhead(
+        upTo count: Int, claims: Bool, _ sighting: QueueSighting?
+    ) async throws(ZooKeeperError) -> (Int, Bool) {
+        var seen: QueueSighting?
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
             if state.incarnation == nil { state.window.reset() }
+            // Whoever else has come since may rely on a listing that is younger than its call.
+            if sighting?.draws == state.draws - 1 { seen = sighting }
             var random = state.random
             let search = state.window.search(for: count, using: &random)
             let shared = SharedSearch(number: state.window.searches)
@@ -55,8 +66,8 @@ extension QueueCore {
         }
         if let search {
             // Others may share what it brings, so the cancellation of one does not stop it.
-            Task(executorPreference: client.runtime.executor) { [self] in
-                shared.outcome.fire(await run(search, claims: claims, isFirst: isFirst))
+            Task(executorPreference: client.runtime.executor) { [self, seen] in
+                shared.outcome.fire(await run(search, seen, claims: claims, isFirst: isFirst))
             }
         }
         // Throws only when cancelled.
@@ -74,12 +85,14 @@ extension QueueCore {
     /// Completes a search and tells the window.
     ///
     /// - Parameter isFirst: whether it is the first of this ``QueueIncarnation``, which is looked at beside the listing.
-    private func run(_ search: QueueSearch, claims: Bool, isFirst: Bool) async -> Result<Bool, ZooKeeperError> {
+    private func run(
+        _ search: QueueSearch, _ sighting: QueueSighting?, claims: Bool, isFirst: Bool
+    ) async -> Result<Bool, ZooKeeperError> {
         // If that fails the search tells why; without it each item is looked at again before it is taken.
         async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
         let result: Result<QueueSearch, ZooKeeperError>
         do throws(ZooKeeperError) {
-            result = .success(try await complete(search, claims: claims))
+            result = .success(try await complete(search, sighting, claims: claims))
         } catch {
             result = .failure(error)
         }
@@ -95,9 +108,16 @@ extension QueueCore {
     }
 
     /// Reads data, at first of the names that are known, until an item is free; asks for claims only where they matter.
-    private func complete(_ start: QueueSearch, claims: Bool) async throws(ZooKeeperError) -> QueueSearch {
+    private func complete(
+        _ start: QueueSearch, _ sighting: QueueSighting?, claims: Bool
+    ) async throws(ZooKeeperError) -> QueueSearch {
         let now = client.runtime.wallTime.milliseconds
         var (search, knowsClaims) = (start, false)
+        if let sighting {
+            search.list(sighting.free)
+            search.learnFirst(sighting.first)
+            knowsClaims = true
+        }
         while search.found.isEmpty {
             do throws(ZooKeeperError) {
                 let names = search.next(now: now)
@@ -106,8 +126,8 @@ extension QueueCore {
                     // What was never handed out is not claimed; the version says so.
                     guard !knowsClaims, search.found.contains(where: { $0.version != 0 }) else { continue }
                 } else {
-                    if search.hasListed { break }
-                    search.list(try await client.childrenIfPresent(of: nodes.items))
+                    if search.hasListedAll { break }
+                    search.list(try await listing.names(all: search.hasListed, with: client))
                     knowsClaims = false
                     guard claims, !search.names.isEmpty else { continue }
                 }

@@ -20,7 +20,8 @@ extension QueueCore {
     /// Waits for a connection if there is none: as long as nothing has been sent the caller can leave at once.
     func awaitConnection() async throws(ZooKeeperError) {
         if Task.isCancelled { throw ZooKeeperError(.cancelled, path: settings.path) }
-        guard client.lacksConnection || client.state == .connecting else { return }
+        let state = client.state
+        guard client.lacksConnection || state == .connecting || state.isOver else { return }
         try await client.awaitConnection(for: settings.path)
     }
 

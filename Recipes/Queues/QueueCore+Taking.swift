@@ -7,8 +7,8 @@ extension QueueCore {
     func take(upTo count: Int, _ patience: QueuePatience) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
         return try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> [Item]? in
-            try await self.get(waits: patience.waits, expiry) { () async throws(ZooKeeperError) in
-                try await self.takeNow(upTo: count)?.map(\.item)
+            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
+                try await self.takeNow(upTo: count, sighting)?.map(\.item)
             }
         }
     }
@@ -16,25 +16,27 @@ extension QueueCore {
     /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
     func claim(_ patience: QueuePatience) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
         try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> QueueDelivery<Item>? in
-            try await self.get(waits: patience.waits, expiry) { () async throws(ZooKeeperError) in
-                try await self.claimNow()
+            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
+                try await self.claimNow(sighting)
             }
         }
     }
 
     /// Tries to get something, and in between waits in line until there may be something to get.
     private func get<Got: Sendable>(
-        waits: Bool, _ expiry: Expiry, _ getNow: () async throws(ZooKeeperError) -> Got?
+        waits: Bool, _ expiry: Expiry, _ getNow: (QueueSighting?) async throws(ZooKeeperError) -> Got?
     ) async throws(ZooKeeperError) -> Got? {
         var place: Hold?
+        var sighting: QueueSighting?
         defer { place?.abandon() }
         do throws(ZooKeeperError) {
             while true {
-                if let got = try await getNow() { return got }
+                if let got = try await getNow(sighting.take()) { return got }
                 guard waits else { return nil }
                 if place?.isLive != true { place = try await standInLine(takers) }
+                sighting = try await waitForItem()
                 // Enough for the next in line too: it need not wait until this one has got its own.
-                if try await waitForItem() > 1 {
+                if sighting?.hasSeveral == true {
                     place?.abandon()
                     place = nil
                 }
@@ -45,15 +47,16 @@ extension QueueCore {
     }
 
     /// Takes free items in one transaction; `nil` if there are none.
-    private func takeNow(upTo count: Int) async throws(ZooKeeperError) -> [QueueGot<Item>]? {
+    private func takeNow(upTo count: Int, _ sighting: QueueSighting?) async throws(ZooKeeperError) -> [QueueGot<Item>]?
+    {
         while true {
-            var drawn = try await draw(upTo: count, claims: false)
+            var drawn = try await draw(upTo: count, claims: false, from: sighting)
             if drawn.isEmpty { return nil }
             while !drawn.isEmpty {
                 let chosen = drawn
                 let taken = try await settle(&drawn) { () async throws(ZooKeeperError) in
                     let removals = chosen.flatMap { self.nodes.removal(of: $0.candidate, acl: self.settings.acl) }
-                    _ = try await self.performOnce(removals, taking: chosen.map(\.candidate))
+                    _ = try await self.performOnce(taking: chosen.map(\.candidate)) { removals }
                     return chosen
                 }
                 if let taken { return taken }
@@ -62,9 +65,9 @@ extension QueueCore {
     }
 
     /// Claims a free item; `nil` if there is none.
-    private func claimNow() async throws(ZooKeeperError) -> QueueDelivery<Item>? {
+    private func claimNow(_ sighting: QueueSighting?) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
         while true {
-            var drawn = try await draw(upTo: 1, claims: true)
+            var drawn = try await draw(upTo: 1, claims: true, from: sighting)
             if client.scopes.isClosing {
                 // No body would get the item, and the claim would count as a delivery.
                 state.withLock { $0.window.giveBack(drawn.map(\.candidate)) }

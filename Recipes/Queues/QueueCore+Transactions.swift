@@ -54,16 +54,27 @@ extension QueueCore {
 
     /// Performs a transaction, and makes the parents that its new nodes lack.
     ///
-    /// - Parameter candidates: the items that it concerns.
+    /// - Parameters:
+    ///   - wanted: is evaluated each time that it is sent.
+    ///   - candidates: the items that it concerns.
+    ///   - isFirst: whether the queue was found not to exist.
     /// - Throws: `noNode` for an item whose name is another one's by now; `sequenceExhausted`.
     func perform(
-        _ operations: [WriteOperation], on candidates: [QueueCandidate] = []
+        _ wanted: @autoclosure () -> [WriteOperation], on candidates: [QueueCandidate] = [], isFirst: Bool = false
     ) async throws(ZooKeeperError) -> [OperationResult] {
         lazy var attempt = makeAttempt()
+        var operations = wanted()
+        var parents = QueueParents(for: operations, nodes, of: client, acl: settings.acl, areMissing: isFirst)
         while true {
             try await confirm(candidates)
             do throws(ZooKeeperError) {
-                return try await client.transaction(operations)
+                guard !parents.isEmpty else { return try await client.transaction(operations) }
+                var pipeline = Pipeline(client)
+                parents.provide(in: &pipeline)
+                let answer = pipeline.transaction(operations)
+                await pipeline.send()
+                defer { parents.found() }
+                return try await answer.value()
             } catch {
                 guard let failed = operations.first(where: { $0.path == error.path }),
                     case .create(let path, _, let mode, _) = failed, let parent = NodePath(path).parent
@@ -73,8 +84,8 @@ extension QueueCore {
                     throw ZooKeeperError(.sequenceExhausted, path: parent.text)
                 }
                 guard error.code == .noNode else { throw error }
-                // Persistent where nodes are numbered: an empty container would be removed, and numbers would start anew.
-                try await attempt.makeParents(parent.text, mode.isSequential ? .persistent : .container)
+                try await parents.missed(parent.text, isNumbered: mode.isSequential, attempt)
+                operations = wanted()
             }
         }
     }
@@ -95,10 +106,11 @@ extension QueueCore {
     /// - Parameters:
     ///   - padding: by how much the request is to be longer, see ``QueueRoom``.
     ///   - taking: the items that it removes. They are put back in the background if the work is cancelled and it was performed.
+    ///   - operations: is asked each time that the transaction is sent.
     /// - Returns: the results; `nil` if the answer was lost.
-    /// - Throws: with ``UnknownOutcome`` as the cause if the session has ended and it may have been performed.
+    /// - Throws: with ``UnknownOutcome`` as the cause if it may have been performed and the code does not say so.
     func performOnce(
-        _ operations: [WriteOperation], padding: Int = 0, taking: [QueueCandidate] = []
+        padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
         let id = AttemptID(drawnBy: client)
         var mark = takeMark()
@@ -106,19 +118,23 @@ extension QueueCore {
         var mayBeDone = false
         do throws(ZooKeeperError) {
             while true {
+                var isSending = false
                 do throws(ZooKeeperError) {
                     let isDone = mayBeDone ? try await client.trace(of: id, at: mark.path) != nil : false
                     var results: [OperationResult]?
                     if !isDone {
-                        mayBeDone = true
+                        (mayBeDone, isSending) = (true, true)
                         let note = mark.write(id, padding: padding, acl: settings.acl)
-                        results = try await perform([note] + operations, on: taking)
+                        results = try await perform([note] + operations(), on: taking, isFirst: isFirst)
                     }
                     mark.exists = true
                     giveBack(mark)
                     return results
                 } catch {
-                    mayBeDone = error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver
+                    // Only the refusal of the transaction itself says that it was not performed.
+                    if isSending {
+                        mayBeDone = error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver
+                    }
                     switch error.code {
                     case .nodeExists where error.path == mark.path: mark.exists = true
                     case .noNode where error.path == mark.path: mark.exists = false
@@ -128,7 +144,9 @@ extension QueueCore {
             }
         } catch {
             if mayBeDone, !error.isSessionOver { undo(id, mark, restoring: taking) } else { giveBack(mark) }
-            guard mayBeDone, error.code == .sessionExpired else { throw error }
+            guard mayBeDone, error.code == .sessionExpired || !error.isOutcomeUnknown && !error.isSessionOver else {
+                throw error
+            }
             throw ZooKeeperError(error.code, path: error.path, message: error.message, underlying: UnknownOutcome())
         }
     }

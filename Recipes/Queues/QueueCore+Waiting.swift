@@ -2,6 +2,18 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
+/// What a waiter has seen when it was woken.
+struct QueueSighting: Sendable {
+    /// The items that are not claimed.
+    let free: QueueHead
+    /// An item whose name was foreseen, and that was read together with the listing.
+    let first: (name: String, node: NodeData)?
+    /// Whether more than one may be taken now.
+    let hasSeveral: Bool
+    /// See ``QueueCore/State/draws``; before the listing.
+    let draws: Int
+}
+
 /// Waiting for an item, or for room for one. Only the head of a line looks, so one client is woken per item.
 extension QueueCore {
     /// A place at the head of a line, taken in the order of arrival.
@@ -17,6 +29,11 @@ extension QueueCore {
         let attempt = makeAttempt()
         while true {
             do throws(ZooKeeperError) {
+                if let limit = settings.limit, limit > RecipeLimits.longListing.value,
+                    let watch = try await client.watchIfAble(nodes.items, recursive: false)
+                {
+                    return try await wait(untilAtMost: limit - count, watch, attempt)
+                }
                 let names = try await attempt.watchChildren(of: nodes.items).names
                 let present = names.count { $0 != LastingNode.pinName }
                 // The next count must come to the same result.
@@ -30,56 +47,108 @@ extension QueueCore {
         }
     }
 
+    /// The same by counting: a one-shot watch on the children comes only with all their names.
+    private func wait(
+        untilAtMost most: Int, _ watch: PersistentWatch, _ attempt: Attempt
+    ) async throws(ZooKeeperError) {
+        // A watch that has ended is made anew by the next call.
+        while (try? watch.takeUnread()) != nil, try await count() > most {
+            watch.whenUnread(attempt.bell)
+            _ = try await attempt.wait(upTo: QueueListing.recheck)
+        }
+    }
+
     /// Waits until an item is due and not claimed, other than those of no use to this client.
     ///
-    /// - Returns: how many such items were seen; zero if something has changed and it is worth looking.
-    func waitForItem() async throws(ZooKeeperError) -> Int {
+    /// - Returns: `nil` if only a search can tell.
+    func waitForItem() async throws(ZooKeeperError) -> QueueSighting? {
         let attempt = makeAttempt()
-        let now = client.runtime.wallTime.milliseconds
+        var foreseen: String?
         while true {
             do throws(ZooKeeperError) {
-                let (count, untilNext) = try await countFree(now: now, attempt)
-                if count > 0 { return count }
-                let change = try await attempt.wait(upTo: untilNext)
-                // What is due is judged by the time at the start, so whoever waits by the clock begins anew.
-                if change == nil || settings.ordering == .due { return 0 }
+                let draws = state.withLock { $0.draws }
+                let look = listing.isLong ? try await lookAtLongQueue(attempt) : try await look(foreseen, attempt)
+                let ignored = state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] }
+                var free = look.items
+                free.names.removeAll { look.claimed.contains($0.text) }
+                let useful = ignored.isEmpty ? free.names : free.names.filter { !ignored.contains($0.text) }
+                let now = client.runtime.wallTime.milliseconds
+                let due = settings.ordering == .due ? useful.prefix { $0.rank <= now }.count : useful.count
+                if due > 0 { return QueueSighting(free: free, first: look.first, hasSeveral: due > 1, draws: draws) }
+                foreseen = look.nextName
+                try await renewIncarnation()
+                // Not longer than a minute: wall clocks are set now and then.
+                let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
+                let limit = listing.isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
+                _ = try await attempt.wait(upTo: limit)
+                // All of the head is taken, and more follows.
+                if free.isCut, useful.isEmpty { return nil }
             } catch {
                 try await attempt.recover(from: error)
             }
         }
     }
 
-    /// How many items are free, and how long it is until the next is due. Arms watches that see this change.
-    private func countFree(
-        now: Int64, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> (count: Int, untilNext: Duration?) {
-        // Persistent: an empty container would be removed, and numbers would start anew.
-        let children = try await watchChildren(of: nodes.items, orMake: .persistent, attempt)
-        let ignored = state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] }
-        var names = children.filter { !ignored.contains($0) }.compactMap {
-            QueueItemName($0, ordering: settings.ordering)
-        }
-        var untilNext: Duration?
-        if settings.ordering == .due {
-            let next = names.lazy.map(\.rank).filter { $0 > now }.min()
-            // Not longer than a minute: wall clocks are set now and then.
-            untilNext = next.map { .milliseconds(min($0 - now, 60_000)) }
-            names.removeAll { $0.rank > now }
-        }
-        if names.isEmpty { return (0, untilNext) }
-        let claimed = Set(names: try await watchChildren(of: nodes.claims, orMake: .container, attempt))
-        return (names.count { !claimed.contains($0.text) }, untilNext)
+    /// What one round trip has shown. Watches see it change.
+    private struct Look {
+        let items: QueueHead
+        let claimed: Set<NodeName>
+        var first: (name: String, node: NodeData)?
+        /// What the next item is called if it is put in this client's layout.
+        var nextName: String?
     }
 
-    private func watchChildren(
-        of path: String, orMake mode: CreateMode, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> [String] {
+    /// - Parameter foreseen: the name of an item that may have come, which is read at once.
+    private func look(_ foreseen: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> Look {
         while true {
-            do throws(ZooKeeperError) {
-                return try await attempt.watchChildren(of: path).names
-            } catch let error where error.code == .noNode {
-                try await attempt.makeParents(path, mode)
+            var pipeline = Pipeline(client)
+            let items = pipeline.watchNames(below: nodes.items)
+            let claims = pipeline.watchNames(below: nodes.claims)
+            let first = foreseen.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
+            await pipeline.send()
+            guard let (children, change) = try await items.valueIfPresent() else {
+                // Persistent: an empty container would be removed, and numbers would start anew.
+                try await attempt.makeParents(nodes.items, .persistent)
+                continue
             }
+            attempt.arm(change, .children)
+            var look = Look(
+                items: listing.listed(children.names, with: client), claimed: try await claimed(claims, attempt))
+            // Whatever is wrong with it, the search finds out.
+            if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
+            if settings.ordering == .arrival, let prefix = settings.layout.prefix(for: .atTheEnd) {
+                look.nextName = prefix + ContenderName.digits(of: QueueAdmission.nextNumber(of: children.stat))
+            }
+            return look
+        }
+    }
+
+    private func lookAtLongQueue(_ attempt: Attempt) async throws(ZooKeeperError) -> Look {
+        var pipeline = Pipeline(client)
+        let claims = pipeline.watchNames(below: nodes.claims)
+        await pipeline.send()
+        let items = try await listing.names(all: false, with: client)
+        listing.whenChanged(attempt.bell)
+        return Look(items: items, claimed: try await claimed(claims, attempt))
+    }
+
+    /// Without their parent there are no claims, and no item is passed over whose return would have to be seen.
+    private func claimed(
+        _ answer: Pending<(children: Children, change: Watch)>, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Set<NodeName> {
+        guard let (children, change) = try await answer.valueIfPresent() else { return [] }
+        if !children.names.isEmpty { attempt.arm(change, .children) }
+        return Set(names: children.names)
+    }
+
+    /// While there is time for it, and not between the item and its take.
+    private func renewIncarnation() async throws(ZooKeeperError) {
+        guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
+        let new = try await QueueIncarnation(at: nodes.items, client)
+        state.withLock { state in
+            guard state.search == nil, state.incarnation?.isCurrent == false else { return }
+            state.incarnation = new
+            state.window.reset()
         }
     }
 }

@@ -29,6 +29,8 @@ final class QueueCore<Item: QueueItem>: Sendable {
         /// The node of which the window knows; `nil` before the first search.
         var incarnation: QueueIncarnation?
         var search: SharedSearch?
+        /// How many calls have asked the window for items.
+        var draws = 0
         var freeMarks: [QueueMark] = []
         var markCount = 0
         /// Whether a listing has shown a pin.
@@ -45,6 +47,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     let takers: Contenders
     let putters: Contenders
     let producer: QueueProducer
+    let listing: QueueListing
     let state: Mutex<State>
     private let id: AttemptID
 
@@ -55,6 +58,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         takers = Contenders(client, at: nodes.takers, identity: settings.identity, acl: settings.acl)
         putters = Contenders(client, at: nodes.putters, identity: settings.identity, acl: settings.acl)
         producer = client.locals[QueueProducer.Table.self].producer(at: settings.path)
+        listing = QueueListing(at: settings.path, ordering: settings.ordering)
         state = Mutex(State(window: QueueWindow(ordering: settings.ordering), random: RuntimeRandom(client.runtime)))
         id = AttemptID(drawnBy: client)
     }

@@ -15,6 +15,8 @@ package struct QueueSearch: Sendable {
     package let excluded: Set<NodeName>
     private let ordering: QueueOrdering
     package private(set) var hasListed = false
+    /// Whether that was more than the head of a long queue.
+    private(set) var hasListedAll = false
     /// Free items.
     package private(set) var found: [QueueCandidate] = []
     /// Names that were looked at and had no data: gone, or not to be read by this client.
@@ -31,10 +33,17 @@ package struct QueueSearch: Sendable {
     }
 
     /// Takes the children of the queue.
-    package mutating func list(_ children: [String]) {
-        hasListed = true
-        names = children.compactMap { excluded.contains($0) ? nil : QueueItemName($0, ordering: ordering) }
-        names.sort()
+    package mutating func list(_ children: [String]) { list(QueueHead(children, ordering: ordering)) }
+
+    mutating func list(_ head: QueueHead) {
+        (hasListed, hasListedAll) = (true, !head.isCut)
+        names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
+    }
+
+    /// Takes an item that was read together with the listing, if it is the first.
+    mutating func learnFirst(_ item: (name: String, node: NodeData)?) {
+        guard let item, let first = names.first, first.text == item.name else { return }
+        learn([item.node], at: [names.removeFirst()])
     }
 
     /// Chooses names to read: from the head, or so far from it as it was planned, but never past those that are equal in rank.

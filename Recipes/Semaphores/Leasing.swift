@@ -26,6 +26,10 @@ final class Leasing {
         /// A write has been sent: whatever it makes bears the id.
         case unknown
         case queued(ContenderName)
+        /// Nobody is before it, and that stays so while its node is there.
+        case first(ContenderName)
+        /// A try has given up.
+        case left
     }
 
     private let attempt: Attempt
@@ -35,6 +39,12 @@ final class Leasing {
     private var id: AttemptID
     private var standing = Standing.nothing
     private var rounds = 0
+    private let lookout: QueueLookout
+    private var leaseParents: ParentGuess
+    /// Whether the servers have refused a receipt.
+    private var hasBeenRefused = false
+    /// The leases and the limit, if they have been asked for behind a listing of the queue.
+    private var asked: SemaphorePicture.Questions?
 
     /// - Parameter permits: how many leases it wants, all or none.
     init(_ attempt: Attempt, _ plan: SemaphorePlan, permits: Int, report: PositionReport?) {
@@ -43,6 +53,10 @@ final class Leasing {
         self.plan = plan
         self.permits = permits
         id = AttemptID(drawnBy: attempt.client)
+        leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
+        let role = LocalLine.Role(isShared: false, looksShared: false)
+        lookout = QueueLookout(
+            attempt, at: plan.locks, trusting: .init(role, hasReport: report != nil, attempt))
     }
 
     private var client: ZooKeeperClient { attempt.client }
@@ -59,26 +73,8 @@ final class Leasing {
                     switch standing {
                     case .nothing: try await queue()
                     case .unknown: if let leases = try await find(), try await attempt.isWindowOpen() { return leases }
-                    case .queued(let own):
-                        // Judged at once: the lists can be long, and are not kept by those who wait.
-                        switch try await look(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
-                        case .free(let limitVersion):
-                            if try await attempt.isWindowOpen(), let leases = try await take(own, limitVersion),
-                                try await attempt.isWindowOpen()
-                            {
-                                return leases
-                            }
-                        case .behind where attempt.isTry, .full where attempt.isTry, .blocked where attempt.isTry:
-                            try await leave(own)
-                            return nil
-                        case .behind(let other):
-                            if try await attempt.watchExists(node(other)) != nil { try await wait(own) }
-                        case .full: try await waitForLeases(own)
-                        case .blocked:
-                            try await leave(own)
-                            throw ZooKeeperError(.selfDeadlock, path: plan.path)
-                        case .gone: try beginAnew()
-                        }
+                    case .queued(let own), .first(let own): if let leases = try await advance(own) { return leases }
+                    case .left: return nil
                     }
                 } catch {
                     try await attempt.recover(from: error)
@@ -92,18 +88,57 @@ final class Leasing {
 
     private func node(_ name: ContenderName) -> String { NodePath.text(of: name.text, below: plan.locks) }
 
+    /// Looks once, and does what that asks for.
+    private func advance(_ own: ContenderName) async throws(ZooKeeperError) -> Leases? {
+        // Judged at once: the lists can be long, and are not kept by those who wait.
+        switch try await look(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
+        case .free(let limitVersion):
+            guard try await attempt.isWindowOpen(), let leases = try await take(own, limitVersion) else { return nil }
+            return try await attempt.isWindowOpen() ? leases : nil
+        case .behind where attempt.isTry, .full where attempt.isTry, .blocked where attempt.isTry: try await leave(own)
+        case .behind(let other): try await wait(own, behind: other)
+        case .full:
+            if report == nil { standing = .first(own) }
+            try await waitForLeases(own)
+        case .blocked:
+            try await leave(own)
+            throw ZooKeeperError(.selfDeadlock, path: plan.path)
+        case .gone: try beginAnew()
+        }
+        return nil
+    }
+
     // MARK: - Looking
 
-    private func look() async throws(ZooKeeperError) -> SemaphorePicture {
+    /// - Parameter first: the own node if it is known to be the first: then the queue is not listed.
+    private func look(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphorePicture {
         while true {
-            if let picture = try SemaphorePicture(try await client.read(plan.looks), of: plan) { return picture }
+            var pipeline = Pipeline(client)
+            let questions: SemaphorePicture.Questions
+            if let asked = asked.take(), lookout.hasAsked {
+                questions = asked
+            } else {
+                if first == nil, !lookout.hasAsked { lookout.ask(in: &pipeline) }
+                questions = SemaphorePicture.Questions(plan, in: &pipeline)
+                await pipeline.send()
+            }
+            let queue = if let first { [first.text] } else { try await queueNames() }
+            if let picture = try await questions.picture(with: queue) { return picture }
             try await makeLimit()
+        }
+    }
+
+    private func queueNames() async throws(ZooKeeperError) -> [String] {
+        do {
+            return try await lookout.names()
+        } catch let error where error.code == .noNode {
+            return []
         }
     }
 
     /// The same, and tells the position.
     private func look(from own: ContenderName) async throws(ZooKeeperError) -> SemaphorePicture {
-        let picture = try await look()
+        let picture = if case .first = standing { try await look(first: own) } else { try await look() }
         if let report, let position = picture.position(of: own, wanting: permits) { report.tell(position) }
         return picture
     }
@@ -132,20 +167,20 @@ final class Leasing {
         standing = .unknown
         let made: CreatedNode
         do throws(ZooKeeperError) {
-            made = try await client.create(
-                plan.queueNode(of: id), plan.identity, mode: .ephemeralSequential, acl: plan.acl)
+            made = try await lookout.enter(plan.queueNode(of: id), plan.identity) {
+                asked = SemaphorePicture.Questions(plan, in: &$0)
+            }
         } catch {
             if !error.isOutcomeUnknown { standing = .nothing }
-            guard error.code == .noNode else { throw error }
-            try countRound(plan.locks)
-            // The leases need theirs next.
-            for parent in [plan.locks, plan.leases] { try await attempt.makeParents(parent) }
-            return
+            throw error
         }
+        // Those of a create that has missed its parent: leases count only if they were read behind the queue.
+        if !lookout.hasAsked { asked = nil }
         guard let name = ContenderName(NodeName(ofNodeAt: made.path).text) else {
             throw ZooKeeperError(.protocolViolation, path: made.path)
         }
         try accept(name, made.stat)
+        if case .queued = standing, !lookout.hasAsked { try await wait(name, behind: nil) }
     }
 
     /// Takes a node in the queue as ours if this session owns it (S6).
@@ -163,7 +198,9 @@ final class Leasing {
     /// - Returns: `nil` if the servers have refused it, for a reason that a new look shows.
     private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
         let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
-        var operations: [WriteOperation] = [.delete(node(own))]
+        let exit = lookout.granted(node(own), isFirst: true)
+        let receipt = hasBeenRefused ? [] : exit.receipt(isLate: false)
+        var operations = receipt + [.delete(node(own))]
         operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
         // Tells the facts of the first lease, which the create in a transaction does not.
         operations.append(.setData(leases[0], plan.identity))
@@ -172,17 +209,24 @@ final class Leasing {
         }
         standing = .unknown
         do throws(ZooKeeperError) {
-            for case .dataSet(let stat) in try await client.transaction(operations) {
+            var pipeline = Pipeline(client)
+            // Servers remove the parent of the leases when it is empty.
+            leaseParents.provide(in: &pipeline)
+            let taking = pipeline.transaction(operations)
+            await pipeline.send()
+            for case .dataSet(let stat) in try await taking.value() {
+                leaseParents.found()
+                exit.seat?.leave(.deleted)
                 return Leases(paths: leases, czxid: stat.czxid)
             }
         } catch {
             if error.isOutcomeUnknown { throw error }
             standing = .queued(own)
             switch error.code {
-            case .badVersion: return nil
-            case .noNode where error.path == node(own): return nil
-            // Servers remove the parent of the leases when it is empty.
-            case .noNode: try await attempt.makeParents(plan.leases)
+            case .badVersion: break
+            case .noNode where error.path == node(own) || error.path == receipt.first?.path: break
+            case .noNode: try await leaseParents.missed(attempt)
+            case _ where error.path == receipt.first?.path && !receipt.isEmpty: hasBeenRefused = true
             default: throw error
             }
             return nil
@@ -214,6 +258,15 @@ final class Leasing {
 
     // MARK: - Waiting
 
+    /// Waits until the one in the way has gone, or something has happened to the own node.
+    private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
+        // A look that fails is left out.
+        let news = try await lookout.wait(own, behind: other, every: report?.interval) {
+            _ = try? await look(from: own)
+        }
+        if news == .free { standing = .first(own) }
+    }
+
     /// Waits until leases are given back or the limit is raised.
     private func waitForLeases(_ own: ContenderName) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
@@ -234,7 +287,7 @@ final class Leasing {
 
     /// Waits until a watch fires; the own node is watched too.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
-        guard try await attempt.watchExists(node(own)) != nil else { return }
+        guard try await lookout.watch(node(own)) else { return standing = .queued(own) }
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await look(from: own) }
     }
 
@@ -255,14 +308,14 @@ final class Leasing {
 
     private func leave(_ own: ContenderName) async throws(ZooKeeperError) {
         try await client.deleteIfPresent(node(own))
-        standing = .nothing
+        standing = .left
     }
 
     /// Removes in the background what there is, or may be, of the attempt (S7).
     private func withdraw() {
         switch standing {
-        case .nothing: break
-        case .queued(let own): attempt.remove(node(own))
+        case .nothing, .left: break
+        case .queued(let own), .first(let own): lookout.abandon(node(own))
         case .unknown:
             for parent in [plan.locks, plan.leases] {
                 attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in

@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The queue, the leases and the limit of a semaphore, as one request has read them.
+/// The queue, the leases and the limit of a semaphore, read in this order.
 struct SemaphorePicture {
     /// Where somebody in the queue stands.
     enum Place: Equatable {
@@ -16,31 +16,42 @@ struct SemaphorePicture {
         case gone
     }
 
-    private var queue: [String] = []
-    private var leases: [String] = []
+    /// The requests for the leases and, if it is a node, the limit.
+    struct Questions {
+        private let plan: SemaphorePlan
+        private let leases: Pending<Children>
+        private var limit: Pending<NodeData>?
+
+        init(_ plan: SemaphorePlan, in pipeline: inout Pipeline) {
+            self.plan = plan
+            leases = pipeline.names(below: plan.leases)
+            if case .shared(let path, _) = plan.limit { limit = pipeline.data(at: path) }
+        }
+
+        /// See ``SemaphorePicture/init(queue:leases:limit:of:)``.
+        func picture(with queue: [String]) async throws(ZooKeeperError) -> SemaphorePicture? {
+            // Servers remove the parents of the queue and of the leases when they are empty.
+            try SemaphorePicture(
+                queue: queue, leases: try await leases.valueIfPresent()?.names ?? [],
+                limit: try await limit?.valueIfPresent(), of: plan)
+        }
+    }
+
+    private let queue: [String]
+    private let leases: [String]
     private let limit: Int
     private let limitVersion: Int32?
 
-    /// Takes the answers to the plan's ``DistributedSemaphorePlan/looks``; `nil` if the node of the limit is missing, or is only a parent so far.
-    init?(_ readings: [ReadResult], of plan: SemaphorePlan) throws(ZooKeeperError) {
-        var (limit, version): (Int?, Int32?)
-        if case .fixed(let number) = plan.limit { limit = number }
-        for (look, reading) in zip(plan.looks, readings) {
-            switch reading {
-            case .children(let names) where look.path.isSameNode(as: plan.locks): queue = names
-            case .children(let names): leases = names
-            case .data(let node) where node.stat.isOnlyParent: break
-            case .data(let node):
-                limit = try SharedLimit.decode(node.bytes, at: look.path)
-                version = node.stat.version
-            case .failed(let error):
-                // Servers remove the parents of the queue and of the leases when they are empty.
-                if error.code != .noNode { throw error }
-            }
+    /// `nil` if the limit is in a node that is missing, or is only a parent so far.
+    init?(queue: [String], leases: [String], limit node: NodeData?, of plan: SemaphorePlan) throws(ZooKeeperError) {
+        self.queue = queue
+        self.leases = leases
+        switch plan.limit {
+        case .fixed(let number): (limit, limitVersion) = (number, nil)
+        case .shared(let path, _):
+            guard let node, !node.stat.isOnlyParent else { return nil }
+            (limit, limitVersion) = (try SharedLimit.decode(node.bytes, at: path), node.stat.version)
         }
-        guard let limit else { return nil }
-        self.limit = limit
-        limitVersion = version
     }
 
     /// Whether nobody waits, and so many leases are left.

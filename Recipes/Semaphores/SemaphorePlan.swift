@@ -24,18 +24,9 @@ struct SemaphorePlan: Sendable {
 
     /// So many leases of an attempt whose node in the queue has this number.
     func leaseNodes(_ count: Int, of attempt: AttemptID, number: Int32) -> [String] {
-        let digits = String(number)
-        let padded = String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
+        let padded = ContenderName.digits(of: number)
         return (0..<count).map { place in
             leases + "/_c_\(attempt.text)-\(place == 0 ? "" : "\(place + 1)-")lease-\(padded)"
-        }
-    }
-
-    /// The queue, the leases and, if it is a node, the limit: what a ``DistributedSemaphorePicture`` is made from.
-    var looks: [ReadOperation] {
-        switch limit {
-        case .fixed: [.children(locks), .children(leases)]
-        case .shared(let path, _): [.children(locks), .children(leases), .data(path)]
         }
     }
 }

@@ -51,6 +51,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         .configuration, .counter, .ids, .idBlocks, .semaphoreLimit, .queue, .latch, .gate, .firstCome, .lock,
         .readWrite, .election, .semaphore, .multiLock, .workerSlots, .changingLock, .boundedQueue, .priorityQueue,
         .delayQueue, .commands, .heartbeats, .progress, .doubleBarrier, .breakingBarrier, .breakingDoubleBarrier,
+        .delayedLock,
     ]
 
     /// Those who wait stand in a queue of sequential nodes, in which each is waited for by the next one only.

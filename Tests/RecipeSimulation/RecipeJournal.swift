@@ -42,6 +42,9 @@ package struct RecipeJournal: Sendable {
     struct Addition: Sendable {
         let path: String
         let amount: Int64
+        /// The amounts of those that the client had under way when this one began: it may share a write with them.
+        let beside: [Int64]
+        var isOver = false
         /// What the counter showed before and behind it.
         var change: SharedCounter.Change?
     }

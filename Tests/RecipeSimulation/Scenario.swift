@@ -29,6 +29,8 @@ package struct Scenario: Sendable {
     var failsPerMille: Int64 = 0
     /// Somebody removes the nodes of holders and waiters.
     var removesNodes = false
+    /// How often a contender is one of another library.
+    var foreignPerMille: Int64 = 0
     /// A client of another library makes containers at the path of lasting state.
     var makesContainers = false
     /// Until then it stops before the first child of that node.

@@ -38,16 +38,15 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Three requests to get a lease and one to give it up, however many leases")
+    @Test("Two round trips to get a lease and one to give it up, however many leases")
     func cost() async throws {
         try await Live.run { live in
             let semaphore = DistributedSemaphore(try await live.connect(), at: live.path, limit: 5)
             await (try await semaphore.acquire()).release()
             for permits in [1, 5] {
-                let before = StepTrigger(at: .max) {}
-                try await before.observe { await (try await semaphore.acquire(permits: permits)).release() }
-                // Each request is a step before it is sent and one after its answer.
-                #expect(before.steps <= 8)
+                #expect(
+                    try await StepLog.roundTrips { await (try await semaphore.acquire(permits: permits)).release() }
+                        == 3)
             }
         }
     }

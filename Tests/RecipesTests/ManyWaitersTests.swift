@@ -16,21 +16,18 @@ struct ManyWaitersTests {
         let lists = Shared(0)
         let got = Shared(0)
 
-        /// Runs the body in so many tasks; returns when each of them has armed both watches of a place in a line.
-        ///
-        /// - Parameter less: watches that some of them do not arm.
+        /// Runs the body in so many tasks; returns when each of them has its place in a line, and has armed a watch there.
         func gather(
-            _ count: Int, less: Int = 0, with client: ZooKeeperClient,
-            _ body: @escaping @Sendable (Int) async throws -> Void
+            _ count: Int, with client: ZooKeeperClient, _ body: @escaping @Sendable (Int) async throws -> Void
         ) async throws -> [Task<Void, any Error>] {
-            let target = armed.value + 2 * count - less
+            let target = armed.value + count
             let tasks = (0..<count).map { number in
                 Task {
+                    let isArmed = Shared(false)
                     try await ClientStep.$observer.withValue({ [self] step in
-                        if step.hasPrefix("send getChildren") || step.hasPrefix("send multiRead") {
-                            lists.change { $0 += 1 }
-                        }
-                        if step.hasPrefix("answer exists") { armed.change { $0 += 1 } }
+                        if step.hasPrefix("send getChildren") { lists.change { $0 += 1 } }
+                        guard step.hasPrefix("answer exists"), step.contains("/_c_") else { return }
+                        if !isArmed.change({ exchange(&$0, with: true) }) { armed.change { $0 += 1 } }
                     }) { try await body(number) }
                     got.change { $0 += 1 }
                 }
@@ -53,8 +50,7 @@ struct ManyWaitersTests {
             let waiting = Task { try await queue.take() }
             try await Live.waitUntil(1, contendAt: live.path + "-state/takers", with: clients[0])
             let crowd = Crowd()
-            // Each queue object also watches the node of the queue.
-            let tasks = try await crowd.gather(200, less: -queues.count, with: clients[0]) { number in
+            let tasks = try await crowd.gather(200, with: clients[0]) { number in
                 _ = try await queues[number % 3].take()
             }
             try await queue.put("first")
@@ -64,7 +60,7 @@ struct ManyWaitersTests {
                 try await queue.put("\(turn)")
                 try await crowd.untilGot(turn, with: clients[0])
             }
-            // To the head of the line, to wait for an item, to find it, and before that to find nothing.
+            // The line, and items and claims: to wait for an item and to find it.
             #expect(crowd.lists.value - before <= 20 * 6)
             for task in tasks { task.cancel() }
         }
@@ -74,7 +70,7 @@ struct ManyWaitersTests {
     func lock() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
-                try await Self.judge(lists: 1, perRelease: 1) { client in
+                try await Self.judge(perRelease: 0) { client in
                     let grant = try await DistributedLock(client, at: "/lock").acquire()
                     return { await grant.release() }
                 }
@@ -87,7 +83,7 @@ struct ManyWaitersTests {
     func writers() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
-                try await Self.judge(lists: 1, perRelease: 1) { client in
+                try await Self.judge(perRelease: 0) { client in
                     let grant = try await ReadWriteLock(client, at: "/lock").acquireWrite()
                     return { await grant.release() }
                 }
@@ -102,7 +98,7 @@ struct ManyWaitersTests {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
                 // The next in the queue looks too, to wait for the next lease, by a watch on the leases.
-                try await Self.judge(lists: 1, less: 1, perRelease: 3) { client in
+                try await Self.judge(perRelease: 3) { client in
                     let grant = try await DistributedSemaphore(client, at: "/semaphore", limit: 1).acquire()
                     return { await grant.release() }
                 }
@@ -114,12 +110,10 @@ struct ManyWaitersTests {
     /// bring their own: two of them would take all of the pool, and other tests' sessions would expire.
     ///
     /// - Parameters:
-    ///   - lists: how often each who waits looks who is there.
-    ///   - less: how many watches less the first of them arms.
     ///   - perRelease: how many looks a release leads to at most.
     ///   - acquire: returns what gives up again.
     private static func judge(
-        lists: Int, less: Int = 0, perRelease: Int,
+        perRelease: Int,
         _ acquire: @escaping @Sendable (ZooKeeperClient) async throws -> @Sendable () async -> Void
     ) async throws {
         let server = try await ZooKeeperServer.startTemporary()
@@ -131,7 +125,7 @@ struct ManyWaitersTests {
         var used: [Int] = []
         for gathered in stride(from: 0, to: 1_000, by: 10) {
             if gathered % 250 == 50 { used.append(residentBytes()) }
-            _ = try await crowd.gather(10, less: gathered == 0 ? less : 0, with: client) { _ in
+            _ = try await crowd.gather(10, with: client) { _ in
                 let release = try await acquire(client)
                 grants.change { $0.append(release) }
             }
@@ -142,12 +136,13 @@ struct ManyWaitersTests {
         #expect(late < 2 * early + 4_096, "\(early) bytes each, later \(late)")
 
         let looks = crowd.lists.value
-        #expect(looks <= 1_000 * lists + 10)
+        #expect(looks <= 30)
         for turn in 1...20 {
             let release = try #require(grants.value.last)
             await release()
             try await crowd.untilGot(turn, with: client)
-            #expect(crowd.lists.value - looks <= turn * perRelease)
+            // The first few have come at the same time, and may not know their order.
+            #expect(crowd.lists.value - looks <= turn * perRelease + 2)
         }
         await server.stop()
     }

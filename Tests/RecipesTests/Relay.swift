@@ -10,6 +10,7 @@ final class Relay: Sendable {
         var sockets: Set<Int32> = []
         var losesNextAnswer = false
         var isStopped = false
+        var answerBytes = 0
     }
 
     let port: Int
@@ -39,6 +40,9 @@ final class Relay: Sendable {
         port = Int(UInt16(bigEndian: address.sin_port))
         Thread.detachNewThread { [self] in acceptAll() }
     }
+
+    /// How much the servers have sent so far.
+    var answerBytes: Int { state.withLock { $0.answerBytes } }
 
     /// Cuts every connection; new ones are taken.
     func drop() {
@@ -124,6 +128,7 @@ final class Relay: Sendable {
                 isAnswer
                 && state.withLock { state in
                     defer { state.losesNextAnswer = false }
+                    state.answerBytes += count
                     return state.losesNextAnswer
                 }
             if isLost { return }

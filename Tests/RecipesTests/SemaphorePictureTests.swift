@@ -15,9 +15,8 @@ struct SemaphorePictureTests {
         _ queue: [String], _ leases: [String], limit: SemaphorePlan.Limit = .fixed(2), node: [UInt8]? = nil
     ) throws -> SemaphorePicture? {
         let plan = SemaphorePlan(path: "/s", limit: limit, identity: [], acl: .open)
-        let missing = ReadResult.failed(ZooKeeperError(.noNode, path: "/limit"))
-        let limit = node.map { ReadResult.data(NodeData(data: $0, stat: .fresh)) } ?? missing
-        return try SemaphorePicture([.children(queue), .children(leases), limit], of: plan)
+        return try SemaphorePicture(
+            queue: queue, leases: leases, limit: node.map { NodeData(data: $0, stat: .fresh) }, of: plan)
     }
 
     private static func place(

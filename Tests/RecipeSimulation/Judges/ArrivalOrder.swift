@@ -1,7 +1,8 @@
 import ConclaveCore
 import Recipes
 
-/// Whoever holds has nobody before it whom it must wait for, by the numbers of the nodes.
+/// Whoever holds has nobody before it whom it must wait for, by the numbers of the nodes. It need not wait for the delete of a
+/// node that its own session has released.
 ///
 /// Source: `Safety.md`, S1: the lowest contender holds; the fair lock's promise of first come, first served.
 struct ArrivalOrder: RecipeJudge {
@@ -25,6 +26,7 @@ struct ArrivalOrder: RecipeJudge {
                 guard let own = ContenderName(RecipeHistory.name(of: node)) else { return "\(node) is no contender" }
                 let earlier = contenders.first { other in
                     other.name < own && !(own.isShared && other.name.isShared) && other.life.isThere(at: hold.seenAt)
+                        && !holds.contains { $0.holding.node == other.life.path && $0.wasPassedOn(to: hold) }
                 }
                 if let earlier { return "\(node) held at \(hold.seenAt) behind \(earlier.life.path)" }
             }

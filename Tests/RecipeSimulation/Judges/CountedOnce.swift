@@ -3,44 +3,68 @@ import Recipes
 
 /// An addition to a counter is made once if it was answered, at most once if it was not, and tells what it has changed.
 ///
-/// Each addition has an amount of its own, so the counter's history tells which one made a step. Source: documentation
-/// of `SharedCounter`.
+/// Each addition has an amount of its own, out of 2⁴⁰, so the counter's history tells which ones made a step. Source:
+/// documentation of `SharedCounter`.
 struct CountedOnce: RecipeJudge {
     static let name = "counter: an answered addition is made once, any other at most once"
 
-    private struct Step {
-        let zxid: Zxid
-        let before: Int64
-        let after: Int64
-    }
-
     static func check(_ run: RecipeCase) -> String? {
         for place in run.scenario.places where place.family == .counter {
-            // Asked for single amounts only.
-            var steps: [Int64: [Step]] = [:]
-            var before: Int64?
+            var unmade = run.journals.flatMap(\.journal.additions).filter { $0.path == place.path }
+            var last: Int64?
             for write in run.history.writes where write.path == place.path {
                 guard let after = CounterBlock.decode(write.value) else { return "\(write.zxid) wrote no number" }
                 // A container may come and go before anything was acknowledged in it; see ``LastingState``.
-                if let before, run.history.life(of: place.path, created: write.zxid) == nil {
-                    steps[after - before, default: []].append(.init(zxid: write.zxid, before: before, after: after))
+                if let last, run.history.life(of: place.path, created: write.zxid) == nil,
+                    !explain(last, after, by: &unmade)
+                {
+                    return "\(write.zxid) made \(last) to \(after), which nobody has asked for, or not twice"
                 }
-                before = after
+                last = after
             }
-            let additions = run.journals.flatMap(\.journal.additions).filter { $0.path == place.path }
-            for addition in additions {
-                let made = steps.removeValue(forKey: addition.amount) ?? []
-                guard made.count <= 1 else { return "\(addition.amount) was added \(made.count) times" }
-                guard let change = addition.change else { continue }
-                guard let step = made.first else { return "\(addition.amount) was said to be added and was not" }
-                guard step.before == change.before, step.after == change.after else {
-                    return "\(step.zxid) made \(step.before) to \(step.after), the answer was \(change)"
-                }
-            }
-            if let stray = steps.values.flatMap(\.self).min(by: { $0.zxid < $1.zxid }) {
-                return "\(stray.zxid) made \(stray.before) to \(stray.after), which nobody has asked for"
+            if let addition = unmade.first(where: { $0.change != nil }), let change = addition.change {
+                return "\(addition.amount) was answered with \(change), which no write has done"
             }
         }
         return nil
+    }
+
+    /// Takes out the additions that lead from one number to the other: answered ones in their places, others in between.
+    private static func explain(_ before: Int64, _ after: Int64, by unmade: inout [RecipeJournal.Addition]) -> Bool {
+        var number = before
+        repeat {
+            if let place = unmade.firstIndex(where: { $0.change?.before == number }) {
+                let addition = unmade.remove(at: place)
+                number += addition.amount
+                guard addition.change?.after == number else { return false }
+                continue
+            }
+            let next = unmade.compactMap(\.change?.before).filter { number < $0 && $0 < after }.min() ?? after
+            guard let amounts = unanswered(addingUpTo: next - number, among: unmade) else { return false }
+            unmade.removeAll { amounts.contains($0.amount) }
+            number = next
+        } while number < after
+        return number == after
+    }
+
+    /// Additions without an answer that one client had under way together.
+    private static func unanswered(addingUpTo sum: Int64, among unmade: [RecipeJournal.Addition]) -> [Int64]? {
+        let unanswered = unmade.filter { $0.change == nil }
+        let open = Set(unanswered.map(\.amount))
+        if open.contains(sum) { return [sum] }
+        for last in unanswered {
+            // From both ends, for a client has up to twenty tasks.
+            let others = last.beside.filter(open.contains)
+            let left = subsets(of: others.prefix(others.count / 2))
+            let sums = Dictionary(left.map { ($0.reduce(last.amount, +), $0) }) { first, _ in first }
+            for right in subsets(of: others.dropFirst(others.count / 2)) {
+                if let found = sums[right.reduce(sum, -)] { return found + right + [last.amount] }
+            }
+        }
+        return nil
+    }
+
+    private static func subsets(of amounts: ArraySlice<Int64>) -> [[Int64]] {
+        amounts.reduce([[]]) { subsets, amount in subsets + subsets.map { $0 + [amount] } }
     }
 }

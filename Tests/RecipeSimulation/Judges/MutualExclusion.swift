@@ -2,7 +2,8 @@ import ConclaveCore
 
 /// At no zxid do two hold that exclude each other.
 ///
-/// A hold lasts from the state in which the client saw it to the transaction that removes its node. Source:
+/// A hold lasts from the state in which the client saw it to the transaction that removes its node. Only for a later hold of its
+/// own session does it end with its release. Source:
 /// `Safety.md`, S1 and, for readers and writers, the recipe for shared locks in ZooKeeper's documentation.
 struct MutualExclusion: RecipeJudge {
     static let name = "S1: at no zxid do two hold that exclude each other"
@@ -12,7 +13,7 @@ struct MutualExclusion: RecipeJudge {
             var open: [(hold: RecipeCase.Hold, end: Zxid)] = []
             for hold in run.holds(at: place).sorted(by: { ($0.seenAt, $0.moment) < ($1.seenAt, $1.moment) }) {
                 open.removeAll { $0.end <= hold.seenAt }
-                if let other = open.first(where: { $0.hold.excludes(hold) })?.hold {
+                if let other = open.first(where: { $0.hold.excludes(hold) && !$0.hold.wasPassedOn(to: hold) })?.hold {
                     return
                         "\(hold.holding.node) was seen to hold at \(hold.seenAt), while \(other.holding.node) still did"
                 }

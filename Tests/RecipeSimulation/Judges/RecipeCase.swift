@@ -85,6 +85,10 @@ struct RecipeCase {
         for hold in holds { losses += hold.endings.count { if case .lost = $0.ending { true } else { false } } }
         return [
             "grants": holds.count, "losses": losses,
+            "grants before the delete": zip(holds, holds.dropFirst()).count { old, new in
+                old.excludes(new) && old.wasPassedOn(to: new) && end(of: old) > new.seenAt
+            },
+            "grants by receipt": told.keys.count { $0.hasSuffix("-released") },
             "additions": journals.reduce(0) { $0 + $1.journal.additions.count { $0.change != nil } },
             "pictures": journals.reduce(0) { $0 + $1.journal.pictures.count },
             "revisions": journals.reduce(0) { $0 + $1.journal.publications.count { $0.zxid != nil } },
@@ -115,6 +119,12 @@ struct RecipeCase {
 }
 
 extension RecipeJournal.Hold {
+    /// Whether the same session had released it before the other one was granted.
+    func wasPassedOn(to next: Self) -> Bool {
+        guard session == next.session, let end = endings.first, case .released = end.ending else { return false }
+        return end.moment < next.moment
+    }
+
     /// Whether the two must never be at the same time.
     func excludes(_ other: Self) -> Bool { holding.excludes(other.holding) }
 }

@@ -12,7 +12,8 @@ protocol RecipeJudge {
 extension RecipeClient {
     private static var judges: [any RecipeJudge.Type] {
         [
-            LastingState.self, ScopeOutcomes.self, UniqueNumbers.self, LossOnce.self, Ownership.self,
+            LastingState.self, ScopeOutcomes.self, ScopeBeginnings.self, UniqueNumbers.self, LossOnce.self,
+            Ownership.self,
             MutualExclusion.self, ArrivalOrder.self, GrowingTokens.self,
             HoldWindows.self, LockDelays.self, Leases.self, GuardedWrites.self, FencedUses.self, LowestNumber.self,
             CountedOnce.self, Followers.self, QueueOnce.self, QueueBounds.self, Gatherings.self, Openings.self,

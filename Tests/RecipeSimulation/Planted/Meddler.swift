@@ -182,6 +182,10 @@ struct Meddler: Sendable {
         hasHeard = true
         if event.path.text.contains("/runners/") { wasWoken = true }
         if bug == .sleepsOn { return }
+        if bug == .forgesReceipt, event.type == WatchEvent.Kind.deleted.rawValue {
+            let receipt = NodePath(event.path.text + "-released")
+            writer.writeEventFrame(type: WatchEvent.Kind.created.rawValue, path: receipt, zxid: zxid)
+        }
         let path = stoodInFor.removeValue(forKey: event.path.text).map { NodePath($0) } ?? event.path
         writer.writeEventFrame(type: event.type, path: path, zxid: zxid)
     }
@@ -210,6 +214,7 @@ struct Meddler: Sendable {
             hasHeard = false
         case (.exists(let path, _), .stat(var stat)):
             if takesForMissing(path.text) { return error = .noNode }
+            if bug == .countsItselfTwice { stat.numChildren += 1 }
             if bug == .takesLockOfOthers { stat.ephemeralOwner = session }
             body = .stat(stat)
         case (.getData(let path, _), .data(let data, var stat)):

@@ -8,6 +8,8 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     case watchesFirst
     /// That the predecessor has gone is taken for the grant, whoever else may wait.
     case takesEventForGrant
+    /// Whoever leaves a queue gives a receipt, also from the middle of it, after a loss, or for a node that is replaced.
+    case forgesReceipt
     /// An event wakes nobody.
     case sleepsOn
     /// A lease more than there are.
@@ -124,6 +126,7 @@ extension RecipeBug {
     package var families: [RecipeFamily] {
         switch self {
         case .watchesFirst, .takesEventForGrant: [.lock, .election]
+        case .forgesReceipt: [.lock, .election, .readWrite, .delayedLock]
         case .claimsBlindly, .forgetsMissedTimes: [.schedule]
         case .abortsBlindly, .votesLate, .waitsForCoordinator: [.agreement]
         case .looksOnce, .takesWakingForDone: [.once]

@@ -9,7 +9,8 @@ extension Play {
     func count(_ place: Scenario.Place) async {
         let number = program.journal.additions.count
         let amount = Int64(truncatingIfNeeded: program.runtime.random() >> 24) | 1
-        program.journal.additions.append(.init(path: place.path, amount: amount))
+        let beside = program.journal.additions.filter { !$0.isOver }.map(\.amount)
+        program.journal.additions.append(.init(path: place.path, amount: amount, beside: beside))
         let counter = SharedCounter(sessions, at: place.path)
         let change = await StateWorkload(play: self, place: place).acknowledging(writing: {
             CounterBlock.encode($0.after)
@@ -17,6 +18,7 @@ extension Play {
             await impatiently { try await counter.add(amount, timeout: $0) }
         }
         program.journal.additions[number].change = change
+        program.journal.additions[number].isOver = true
     }
 
     /// Each publication has a value of its own.

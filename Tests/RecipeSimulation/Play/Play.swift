@@ -107,6 +107,9 @@ struct Play: Sendable {
         if scenario.situation == .scoped, !place.isQueueOfItems {
             return await ScopeWorkload(play: self, place: place).hold()
         }
+        if scenario.foreignPerMille > 0, program.chance({ $0.chance(perMille: scenario.foreignPerMille) }) {
+            return await ForeignLockWorkload(play: self, place: place).hold()
+        }
         switch place.family {
         case .configuration where place.isShared: await state.publish()
         case .gate where place.isShared: await state.useGate()

@@ -289,8 +289,8 @@ final class Program: @unchecked Sendable {
             world.note("holds \(holding.nodes), token \(holding.token)")
             journal.holds.append(
                 .init(
-                    holding: holding, process: journal.process, session: session, seenAt: lastAnswer,
-                    grantedAt: world.time, moment: world.moment()))
+                    holding: holding, process: journal.process, session: session,
+                    seenAt: runtime.witness.seen, grantedAt: world.time, moment: world.moment()))
         }
         liveHolds.append(LiveHold(number: number, ending: ending))
         believedUntil = .start

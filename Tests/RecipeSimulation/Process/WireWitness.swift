@@ -29,7 +29,11 @@ struct WireWitness: Sendable {
     private(set) var answeredWrites = 0
     /// The newest state that an answer has shown to the present session.
     private(set) var lastAnswer = Zxid.zero
-    /// The same for all sessions of the process.
+    /// The same with events.
+    private(set) var seen = Zxid.zero
+    /// What that was before the last bytes came.
+    private(set) var seenBefore = Zxid.zero
+    /// What `lastAnswer` is for all sessions of the process.
     private(set) var newestAnswer = Zxid.zero
     private(set) var session = SessionID.none
     /// The number of the connection on which a server has greeted the client; `nil` while there is none.
@@ -137,6 +141,7 @@ struct WireWitness: Sendable {
 
     mutating func received(_ bytes: Span<UInt8>, _ world: inout World) {
         answers.append(bytes)
+        seenBefore = seen
         while let frame = try? answers.nextFrame() {
             var reader = ByteReader(answers.buffer, in: frame)
             guard isGreeted else {
@@ -148,6 +153,7 @@ struct WireWitness: Sendable {
             }
             guard let header = try? ReplyHeader(from: &reader) else { return }
             if header.xid == ReservedXid.notification {
+                seen = max(seen, header.zxid)
                 if let event = try? WatcherEvent(from: &reader) { fired(event, &world) }
             } else if header.xid > 0 {
                 answered(header, &reader, &world)
@@ -176,6 +182,7 @@ struct WireWitness: Sendable {
         }
         lastAnswer = max(lastAnswer, header.zxid)
         newestAnswer = max(newestAnswer, header.zxid)
+        seen = max(seen, header.zxid)
         record.answer(operation, response, zxid: header.zxid, moment: world.moment())
         if question.isWrite {
             answeredWrites += 1

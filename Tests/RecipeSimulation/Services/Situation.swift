@@ -9,7 +9,7 @@ enum Situation: Sendable {
     case nested
     /// Holds are taken by scopes such as `withLock`. In half of the runs somebody removes their nodes.
     case scoped
-    /// Many tasks on each client.
+    /// Many tasks on each client; at locks also contenders of other libraries.
     case crowded
     /// The path has given out nearly all of its sequence numbers.
     case aged
@@ -22,13 +22,14 @@ enum Situation: Sendable {
         case .ids: [.nested, .nested, .aged, .crowded]
         case .queue: [.nested, .nested, .scoped, .aged]
         case .firstCome: [.nested, .scoped]
-        case .lock, .readWrite, .election, .semaphore: [.scoped, .scoped, .aged, .crowded]
+        case .lock, .readWrite, .election, .semaphore: [.scoped, .scoped, .aged, .crowded, .crowded]
+        case .delayedLock: [.crowded]
         case .multiLock, .workerSlots: [.scoped]
         case .boundedQueue: [.crowded]
         case .priorityQueue: [.alone, .alone, .aged]
         case .commands: [.aged]
         case .changingLock, .heartbeats, .progress, .delayQueue, .doubleBarrier, .breakingBarrier,
-            .breakingDoubleBarrier, .delayedLock, .group, .countBarrier, .configurationSet, .mirror, .services,
+            .breakingDoubleBarrier, .group, .countBarrier, .configurationSet, .mirror, .services,
             .partition, .schedule, .agreement, .once:
             [.alone]
         }
@@ -55,16 +56,25 @@ extension Scenario {
         switch situation {
         case .alone: break
         case .nested: nest(place, &random)
-        case .scoped: removesNodes = random.chance(perMille: 500)
+        case .scoped:
+            removesNodes = random.chance(perMille: 500)
+            if random.chance(perMille: 400) { crowd(&random) }
         case .crowded:
-            actors = Int(random.between(6...20))
-            restMilliseconds = random.between(20...60) * Int64(actors)
-            holdMilliseconds = random.magnitude(2...30)
+            crowd(&random)
+            if place.family == .lock || place.family == .readWrite, random.chance(perMille: 500) {
+                foreignPerMille = random.between(50...400)
+            }
         case .aged:
             places[0].path = AgedNodes.path(of: place.family, atTheEnd: random.chance(perMille: 500))
             // Nobody can put an item for those who wait in the end.
             limitsEveryWait = place.isQueueOfItems
         }
+    }
+
+    private mutating func crowd(_ random: inout SeededRandom) {
+        actors = Int(random.between(6...20))
+        restMilliseconds = random.between(20...60) * Int64(actors)
+        holdMilliseconds = random.magnitude(2...30)
     }
 
     /// Puts lasting state and a recipe that makes containers into one subtree.

@@ -8,6 +8,8 @@ import Recipes
 struct EndedScope: Sendable {
     let nodes: [String]
     let token: Zxid
+    /// What the client had seen when the body began: before the bytes that came last, and with them.
+    let seen: (before: Zxid, after: Zxid)
     /// What the hold said at the end of the body.
     let wasHeld: Bool
     /// What the ensemble had committed by then, which no process knows.
@@ -118,8 +120,9 @@ struct ScopeWorkload: Sendable {
 
     /// Returns normally also when it is cancelled, as work does that has just come to its end.
     private func body(_ hold: Hold, _ ticket: Ticket, resources: [String]? = nil, isShared: Bool? = nil) async {
+        let seen = (program.runtime.witness.seenBefore, program.runtime.witness.seen)
         if play.scenario.removesNodes {
-            // Whose node is removed believes in the hold until the watch fires: the judges of holds are not told.
+            // Whose node is removed believes in the hold until the watch fires: only those of scopes are told.
             let length = program.chance { 1 + $0.below(play.scenario.holdMilliseconds * 2) }
             if program.chance({ $0.chance(perMille: 300) }) { remove(from: hold, within: length) }
             await program.pause(length)
@@ -129,7 +132,7 @@ struct ScopeWorkload: Sendable {
         ticket.number = program.journal.scopes.count
         program.journal.scopes.append(
             .init(
-                nodes: hold.nodes.map(\.path), token: hold.token.zxid, wasHeld: hold.isHeld,
+                nodes: hold.nodes.map(\.path), token: hold.token.zxid, seen: seen, wasHeld: hold.isHeld,
                 committed: program.lastCommitted, connection: program.runtime.witness.connection,
                 time: program.runtime.now))
     }

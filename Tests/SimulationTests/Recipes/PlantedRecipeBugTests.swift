@@ -9,7 +9,7 @@ import Testing
     private static let quick: [RecipeBug] = [
         .watchesFirst, .takesEventForGrant, .sleepsOn, .takesLeaseTooMany, .readsPastWriters, .looksAtOneLock,
         .writesBlindly, .finishesBlindly, .countsItselfTwice, .forgetsDelay, .readsWithoutWatch, .takesRepetitionForNew,
-        .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone,
+        .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone, .forgesReceipt,
     ]
 
     @Test("a planted mistake is found", arguments: quick.map(\.rawValue))

@@ -1,0 +1,183 @@
+/// The contenders that one session has below one path, in their order, and what is known of the node directly before each.
+///
+/// With it a crowd of tasks needs neither a listing nor a notification for each grant. A contender may hold without asking the
+/// servers when all nodes before it were this session's and have been given up. Their deletes may still be on the way, but on
+/// the same connection, and so before anything that the new holder sends. All knowledge ends with the connection.
+///
+/// Every step takes constant time, except for a listing and for a new connection.
+struct LocalLine {
+    /// A contender. Numbers grow in the order in which the creates are sent, which is the order of the nodes.
+    typealias Seat = UInt64
+
+    struct Role: Hashable {
+        /// Whether shared contenders do not exclude it.
+        let isShared: Bool
+        /// Whether its node is named as a shared one. That of an upgradable reader is not.
+        let looksShared: Bool
+    }
+
+    /// What a contender does next.
+    enum Turn: Hashable {
+        /// Nobody is in its way, and no lock delay runs.
+        case free
+        /// It is woken when an earlier one of this line has moved.
+        case afterOwn
+        /// This node of another session is in its way.
+        case behind(ContenderName)
+        /// Only a listing tells.
+        case unknown
+    }
+
+    /// How a contender leaves.
+    enum Leaving: Hashable {
+        /// Its delete has been sent.
+        case sent
+        /// The servers have performed its delete.
+        case deleted
+        /// Its node may stay, or have been replaced.
+        case unknown
+    }
+
+    /// What stands directly before a contender.
+    private enum Link: Hashable {
+        case unknown
+        case nobody
+        /// The previous one of this line, as a listing has shown.
+        case own
+        /// The same by their numbers. That holds while the previous node is known to exist: a new parent counts from zero.
+        case ownByNumber
+        case foreign(ContenderName)
+    }
+
+    private struct Entry {
+        let role: Role
+        var previous: Seat?
+        var next: Seat?
+        var name: ContenderName?
+        /// Whether its create was answered on the present connection.
+        var isFresh = false
+        var link = Link.unknown
+        /// Whether a listing has shown only readers before it.
+        var isBehindReaders = false
+        var isGranted = false
+    }
+
+    private var entries: [Seat: Entry] = [:]
+    private var last: Seat?
+    private var connection: UInt32 = 0
+
+    var count: Int { entries.count }
+
+    // MARK: - Events
+
+    /// To be called before every other event.
+    mutating func connected(by number: UInt32) {
+        guard number != connection else { return }
+        connection = number
+        entries = entries.mapValues { entry in
+            var entry = entry
+            (entry.link, entry.isFresh, entry.isBehindReaders) = (.unknown, false, false)
+            return entry
+        }
+    }
+
+    mutating func entered(_ seat: Seat, as role: Role) {
+        entries[seat] = Entry(role: role, previous: last)
+        if let last { entries[last]?.next = seat }
+        last = seat
+    }
+
+    /// Its node has been made.
+    ///
+    /// - Parameter number: the connection as it was before the request.
+    mutating func named(_ seat: Seat, _ name: ContenderName, on number: UInt32) {
+        entries[seat]?.name = name
+        entries[seat]?.isFresh = number == connection
+        linkByNumber(seat)
+        if let next = entries[seat]?.next { linkByNumber(next) }
+    }
+
+    private mutating func linkByNumber(_ seat: Seat) {
+        guard let entry = entries[seat], entry.isFresh, entry.link == .unknown, let name = entry.name,
+            let previous = entry.previous.flatMap({ entries[$0] }), previous.isFresh,
+            previous.name?.sequence == name.sequence - 1
+        else { return }
+        entries[seat]?.link = .ownByNumber
+    }
+
+    /// A listing tells all contenders of the line who is before them.
+    ///
+    /// - Parameters:
+    ///   - sorted: the children that end in a number.
+    ///   - areAll: whether there are no others, such as the marker of a lost hold.
+    mutating func listed(_ sorted: [ContenderName], areAll: Bool, on number: UInt32) {
+        guard number == connection else { return }
+        let readers = areAll ? sorted.prefix(while: \.isShared).count : -1
+        var (cursor, place) = (last, sorted.count - 1)
+        while let seat = cursor, let entry = entries[seat] {
+            cursor = entry.previous
+            guard let name = entry.name else { continue }
+            while place >= 0, name < sorted[place] { place -= 1 }
+            guard place >= 0, sorted[place] == name else { continue }
+            if place <= readers { entries[seat]?.isBehindReaders = true }
+            // The listing may be older than what is known.
+            guard entry.link != .nobody, entry.link != .own else { continue }
+            if place == 0 {
+                if areAll { entries[seat]?.link = .nobody }
+            } else if let previous = entry.previous, entries[previous]?.name == sorted[place - 1] {
+                entries[seat]?.link = .own
+            } else if entry.link != .ownByNumber {
+                entries[seat]?.link = Strangers.isUsual(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
+            }
+        }
+    }
+
+    /// - Parameter number: the connection on which it has learned that nobody is before it; `nil` for a reader behind readers.
+    /// - Returns: who is to be woken.
+    mutating func granted(_ seat: Seat, asFirstOn number: UInt32?) -> Seat? {
+        entries[seat]?.isGranted = true
+        if number == connection { entries[seat]?.link = .nobody }
+        guard let entry = entries[seat], entry.role.looksShared, let next = entry.next else { return nil }
+        return entries[next]?.role.isShared == true ? next : nil
+    }
+
+    /// - Parameter isWatched: whether its node has a watch that has seen nothing.
+    /// - Returns: who is to be woken.
+    mutating func left(_ seat: Seat, _ how: Leaving, isWatched: Bool) -> Seat? {
+        guard let entry = entries.removeValue(forKey: seat) else { return nil }
+        if let previous = entry.previous { entries[previous]?.next = entry.next }
+        guard let next = entry.next, let link = entries[next]?.link else {
+            last = entry.previous
+            return nil
+        }
+        entries[next]?.previous = entry.previous
+        switch (link, how) {
+        case (.own, .sent), (.own, .deleted), (.ownByNumber, .deleted): entries[next]?.link = entry.link
+        case (.ownByNumber, .sent): entries[next]?.link = isWatched ? entry.link : .unknown
+        case (.own, .unknown), (.ownByNumber, .unknown): entries[next]?.link = .unknown
+        case (.unknown, _), (.nobody, _), (.foreign, _): break
+        }
+        return next
+    }
+
+    // MARK: - Questions
+
+    /// - Parameter isWatched: whether the node of a contender has a watch that has seen nothing.
+    func turn(of seat: Seat, isWatched: (Seat) -> Bool) -> Turn {
+        guard let entry = entries[seat] else { return .unknown }
+        if entry.link == .nobody || entry.role.isShared && entry.isBehindReaders { return .free }
+        if let before = entry.previous, let previous = entries[before] {
+            guard entry.role.isShared, previous.role.looksShared, previous.isGranted else { return .afterOwn }
+            if entry.link == .own || entry.link == .ownByNumber && isWatched(before) { return .free }
+        }
+        guard case .foreign(let other) = entry.link, !(entry.role.isShared && other.isShared) else { return .unknown }
+        return .behind(other)
+    }
+
+    /// Whether a contender is the first, and the next node may be another session's: then only the servers can tell that one.
+    func owesReceipt(_ seat: Seat) -> Bool {
+        guard let entry = entries[seat], entry.link == .nobody else { return false }
+        let link = entry.next.flatMap { entries[$0]?.link }
+        return link != .own && link != .ownByNumber
+    }
+}

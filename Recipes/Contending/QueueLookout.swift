@@ -1,0 +1,236 @@
+import ConclaveClient
+import ConclaveCore
+
+/// The requests by which one contender enters a queue of sequential nodes and learns that its turn has come.
+///
+/// What does not depend on an answer travels together: parent, create and listing; and all watches. A listing is left out where
+/// the ``LocalLine`` or the receipt of a ``QueueExit`` tells the same.
+final class QueueLookout {
+    /// What waiting has brought.
+    enum News {
+        /// Nobody is in the way, and no lost hold has left a delay.
+        case free
+        /// Only a listing tells.
+        case unclear
+    }
+
+    /// What it may rely on.
+    enum Trust {
+        /// Listings alone.
+        case listings
+        case receipts
+        /// Receipts, and what the other tasks of its session know.
+        case line(LocalLine.Role)
+
+        /// Positions are in listings only, and a try waits for nobody.
+        init(_ role: LocalLine.Role?, hasReport: Bool, _ attempt: Attempt) {
+            let waits = !attempt.isTry && !attempt.isImmediate
+            self = hasReport ? .listings : role.flatMap { waits ? .line($0) : nil } ?? .receipts
+        }
+    }
+
+    private let attempt: Attempt
+    private let parent: String
+    private let trust: Trust
+    private var parents: ParentGuess
+    private var seat: LocalSeat?
+    /// A listing that has been asked for, and the connection before that.
+    private var asked: (names: Pending<Children>, connection: UInt32)?
+    /// The connection on which the last listing or news came.
+    private var connection: UInt32 = 0
+    /// The watch on the own node, and which writes to it a listing has followed.
+    private var own: (path: String, watch: Watch, version: Int32)?
+    private var hasMetOthers = false
+
+    init(_ attempt: Attempt, at parent: String, trusting trust: Trust) {
+        self.attempt = attempt
+        self.parent = parent
+        self.trust = trust
+        parents = ParentGuess(parent, of: attempt.client, acl: attempt.acl)
+    }
+
+    private var client: ZooKeeperClient { attempt.client }
+
+    // MARK: - Entering
+
+    /// Creates the own node, and the parents that are missing.
+    ///
+    /// - Parameter beside: adds to the requests, if they include a listing.
+    func enter(
+        _ prefix: String, _ identity: [UInt8], beside: (inout Pipeline) -> Void = { _ in }
+    ) async throws(ZooKeeperError) -> CreatedNode {
+        let bench = if case .line = trust { LocalSeat.Bench.at(parent, of: client) } else { LocalSeat.Bench?.none }
+        while true {
+            (seat, asked, own) = (nil, nil, nil)
+            var pipeline = Pipeline(client)
+            let (connection, lists) = (client.connectionNumber, listsAtOnce(behind: bench?.count ?? 0))
+            // Behind a crowd the parent is there.
+            if lists || parents.hasMissed { parents.provide(in: &pipeline) }
+            let made = pipeline.create(prefix, identity, mode: .ephemeralSequential, acl: attempt.acl)
+            if lists {
+                ask(in: &pipeline)
+                beside(&pipeline)
+            }
+            await pipeline.send(lists ? .now : .soon) { submit in
+                guard case .line(let role) = trust, let bench else { return submit() }
+                seat = LocalSeat(on: bench, of: client, as: role, wake: attempt.bell, submit: submit)
+            }
+            do throws(ZooKeeperError) {
+                let node = try await made.value()
+                parents.found()
+                if let name = ContenderName(NodeName(ofNodeAt: node.path).text) { seat?.named(name, on: connection) }
+                return node
+            } catch {
+                (seat, asked) = (nil, nil)
+                guard error.code == .noNode else { throw error }
+                try await parents.missed(attempt)
+            }
+        }
+    }
+
+    /// Whether a listing is likely to be needed. Behind the first few of its session a contender learns enough from them.
+    private func listsAtOnce(behind count: Int) -> Bool {
+        guard case .line(let role) = trust else { return true }
+        // Only a listing shows a deadlock with the own task. Another client may know the same queue by another path.
+        let mayDeadlock = TaskHolds.current.contains { scope in
+            scope.hold.client !== client || scope.hold.nodes.contains { $0.parent.isSameNode(as: parent) }
+        }
+        return mayDeadlock || count < (role.isShared ? 16 : 2)
+    }
+
+    // MARK: - Listing
+
+    /// Whether a listing is on its way.
+    var hasAsked: Bool { asked != nil }
+
+    /// Adds a listing to other requests; ``names()`` returns it.
+    func ask(in pipeline: inout Pipeline) { asked = (pipeline.names(below: parent), client.connectionNumber) }
+
+    /// The children, in any order.
+    func names() async throws(ZooKeeperError) -> [String] {
+        if asked == nil {
+            var pipeline = Pipeline(client)
+            ask(in: &pipeline)
+            await pipeline.send()
+        }
+        guard let asked = asked.take() else { preconditionFailure("a listing has been asked for") }
+        let names = try await asked.names.value().names
+        connection = asked.connection
+        if own == nil, seat == nil { parents.seen() }
+        if names.count > 1 { hasMetOthers = true }
+        seat?.listed(names, on: connection)
+        return names
+    }
+
+    // MARK: - Waiting
+
+    /// Waits until the own node is first, or something has happened to it or to the one in its way.
+    ///
+    /// - Parameters:
+    ///   - listed: who is in the way, if a listing has just shown that.
+    ///   - interval: how often `tell` is called meanwhile.
+    func wait(
+        _ name: ContenderName, behind listed: ContenderName?, every interval: Duration? = nil,
+        tell: () async -> Void = {}
+    ) async throws(ZooKeeperError) -> News {
+        let path = NodePath.text(of: name.text, below: parent)
+        var obstacle = listed
+        hasMetOthers = true
+        while let seat {
+            connection = client.connectionNumber
+            let turn = seat.turn
+            if case .behind(let other) = turn { obstacle = obstacle ?? other }
+            guard turn == .free || turn == .afterOwn else { break }
+            obstacle = nil
+            if !isWatching(path) {
+                guard try await arm(path, in: Pipeline(client), .soon) else { return .unclear }
+            } else if turn == .free {
+                return .free
+            } else {
+                _ = try await attempt.wait()
+                guard isWatching(path) else { return .unclear }
+            }
+        }
+        if let obstacle { return try await wait(path, behind: obstacle, every: interval, tell: tell) }
+        // With a watch, for the next of the line can rely on its number only then.
+        _ = try await arm(path, in: Pipeline(client), .now, thenLists: true)
+        return .unclear
+    }
+
+    private func wait(
+        _ path: String, behind obstacle: ContenderName, every interval: Duration?, tell: () async -> Void
+    ) async throws(ZooKeeperError) -> News {
+        let other = NodePath.text(of: obstacle.text, below: parent)
+        var pipeline = Pipeline(client)
+        connection = client.connectionNumber
+        // In this order, so that no release falls between the two.
+        let receipt = expectsReceipt(from: obstacle) ? pipeline.watchExists(QueueExit.receipt(of: other)) : nil
+        let look = pipeline.watchExists(other)
+        guard try await arm(path, in: pipeline, .now) else { return .unclear }
+        let (awaited, (stat, change)) = (try await receipt?.value(), try await look.value())
+        if stat != nil {
+            attempt.arm(change, .existence)
+            while change.event == nil, isWatching(path) {
+                if try await attempt.wait(upTo: interval) == nil { await tell() }
+            }
+        }
+        // Its event comes before that of the node. On a new connection the own watch may not have told yet.
+        guard let awaited, awaited.stat == nil, awaited.change.event?.kind == .created,
+            stat == nil || change.event?.kind == .deleted, isWatching(path), connection == client.connectionNumber
+        else { return .unclear }
+        // Apache's 3.8 tells no zxid. The session could then move to a server that lacks what the last holder has written.
+        return awaited.change.event?.zxid == nil ? .unclear : .free
+    }
+
+    /// Sees to it that the attempt's waits end with a change of the own node; `false` if that has news already.
+    func watch(_ path: String) async throws(ZooKeeperError) -> Bool { try await arm(path, in: Pipeline(client), .now) }
+
+    private func expectsReceipt(from other: ContenderName) -> Bool {
+        if case .listings = trust { false } else { other.text.utf8.starts(with: "_c_".utf8) }
+    }
+
+    private func isWatching(_ path: String) -> Bool {
+        own.map { $0.watch.event == nil && $0.path.isSameNode(as: path) } ?? false
+    }
+
+    /// Sends requests, with a watch on the own node if it has none; `false` if that node has news.
+    private func arm(
+        _ path: String, in pipeline: consuming Pipeline, _ urgency: Pipeline.Urgency, thenLists: Bool = false
+    ) async throws(ZooKeeperError) -> Bool {
+        let look = isWatching(path) ? nil : pipeline.watchExists(path)
+        if thenLists { ask(in: &pipeline) }
+        await pipeline.send(urgency)
+        guard let look else { return true }
+        guard case (let stat?, let watch) = try await look.value() else { return false }
+        attempt.arm(watch, .existence)
+        seat?.watched(by: watch)
+        // As made the node has version 0. A leader that handed over between the listing and the watch is heard by neither:
+        // listing again tells.
+        let listed = own?.path == path ? own?.version : 0
+        own = (path, watch, stat.version)
+        return stat.version == listed
+    }
+
+    // MARK: - Leaving
+
+    /// The contender holds.
+    ///
+    /// - Parameter isFirst: see ``QueueExit/isFirst``.
+    func granted(_ path: String, isFirst: Bool) -> QueueExit {
+        seat?.granted(asFirstOn: isFirst ? connection : nil)
+        return QueueExit(path: path, acl: attempt.acl, seat: seat, isFirst: isFirst, hasMetOthers: hasMetOthers)
+    }
+
+    /// Deletes the own node in the background, whatever becomes of the attempt.
+    func abandon(_ path: String) {
+        client.cleaner.start { [seat = seat.take()] client throws(ZooKeeperError) in
+            defer { seat?.leave(.unknown) }
+            do throws(ZooKeeperError) {
+                try await client.delete(path)
+                seat?.leave(.deleted)
+            } catch let error where error.code == .noNode {
+                // Gone is what was wanted.
+            }
+        }
+    }
+}

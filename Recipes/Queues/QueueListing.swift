@@ -1,0 +1,121 @@
+import ConclaveClient
+import ConclaveCore
+import Synchronization
+
+/// Where one queue object gets the names of the items from.
+///
+/// In a priority or delay queue any new item may be the first, so each take needs all names as they are now. Of a long one they are
+/// listed once and kept in a ``QueueIndex``. A persistent watch brings the changes, and the parent's `Stat` proves that none is missing.
+final class QueueListing: Sendable {
+    private struct Kept {
+        let watch: PersistentWatch
+        let connection: UInt32
+        var index: QueueIndex
+    }
+
+    private struct State {
+        var isLong = false
+        var kept: Kept?
+    }
+
+    /// How often a waiter looks whether its persistent watch has missed something; see ``QueueIndex/covers(_:)``.
+    static let recheck = Duration.seconds(1)
+
+    private let path: String
+    private let ordering: QueueOrdering
+    private let state = Mutex(State())
+
+    init(at path: String, ordering: QueueOrdering) {
+        self.path = path
+        self.ordering = ordering
+    }
+
+    /// Whether names come from the index.
+    var isLong: Bool { state.withLock { $0.isLong } }
+
+    /// The items as they are now; none if there is no queue.
+    ///
+    /// - Parameter all: whether the head of a long queue is not enough.
+    func names(all: Bool, with client: ZooKeeperClient) async throws(ZooKeeperError) -> QueueHead {
+        let limit = all ? .max : 2 * RecipeLimits.spread.value
+        if state.withLock({ $0.kept != nil }), let parent = try await client.exists(path),
+            let head = keptHead(upTo: limit, parent, client.connectionNumber)
+        {
+            return head
+        }
+        let connection = client.connectionNumber
+        let watch = isLong ? try await client.watchIfAble(path, recursive: true) : nil
+        var pipeline = Pipeline(client)
+        let answer = pipeline.names(below: path)
+        await pipeline.send()
+        guard let children = try await answer.valueIfPresent() else {
+            forget()
+            return QueueHead(names: [])
+        }
+        guard let watch else { return listed(children.names, with: client) }
+        // A watch that has ended is found at the next look.
+        let early = (try? changes(of: watch)) ?? []
+        var index = QueueIndex(children.names, of: children.stat, ordering: ordering)
+        index.catchUp(early)
+        // What is replaced is dropped outside of the lock.
+        _ = state.withLock { exchange(&$0.kept, with: Kept(watch: watch, connection: connection, index: index)) }
+        return index.head(upTo: limit)
+    }
+
+    /// Takes a listing that somebody else has asked for.
+    func listed(_ children: [String], with client: ZooKeeperClient) -> QueueHead {
+        let isLong = ordering != .arrival && children.count > RecipeLimits.longListing.value && client.canWatchLastingly
+        state.withLock { $0.isLong = isLong }
+        return QueueHead(children, ordering: ordering)
+    }
+
+    /// Calls the observer when there is news since the last ``names(all:with:)``; on any thread.
+    func whenChanged(_ observer: @escaping @Sendable () -> Void) {
+        guard let watch = state.withLock({ $0.kept?.watch }) else { return observer() }
+        watch.whenUnread(observer)
+    }
+
+    private func keptHead(upTo limit: Int, _ parent: Stat, _ connection: UInt32) -> QueueHead? {
+        let (head, _) = state.withLock { state -> (QueueHead?, Kept?) in
+            guard var kept = state.kept.take() else { return (nil, nil) }
+            // A watch that has ended is made anew.
+            guard kept.connection == connection, let events = try? changes(of: kept.watch) else { return (nil, kept) }
+            for event in events { kept.index.learn(event.child, exists: event.exists) }
+            guard kept.index.covers(parent) else { return (nil, kept) }
+            state.isLong = kept.index.count > RecipeLimits.longListing.value / 2
+            if state.isLong { state.kept = kept }
+            return (kept.index.head(upTo: limit), kept)
+        }
+        return head
+    }
+
+    /// The children that have come and gone since the last call.
+    private func changes(of watch: PersistentWatch) throws(ZooKeeperError) -> [(child: String, exists: Bool)] {
+        try watch.takeUnread().filter {
+            [.created, .deleted].contains($0.kind) && NodePath($0.path).parent == NodePath(path)
+        }
+        .map { (NodeName(ofNodeAt: $0.path).text, $0.kind == .created) }
+    }
+
+    private func forget() { _ = state.withLock { exchange(&$0, with: State()) } }
+}
+
+/// Whether the servers of a session have refused a persistent watch, as those before 3.6 do.
+private final class LastingWatches: SessionLocal {
+    let areRefused = Atomic(false)
+}
+
+extension ZooKeeperClient {
+    var canWatchLastingly: Bool { !locals[LastingWatches.self].areRefused.load(ordering: .relaxed) }
+
+    /// A persistent watch; `nil` if the servers have none.
+    func watchIfAble(_ path: String, recursive: Bool) async throws(ZooKeeperError) -> PersistentWatch? {
+        guard canWatchLastingly else { return nil }
+        do {
+            return try await watch(path, recursive: recursive)
+        } catch let error where error.code == .unimplemented {
+            locals[LastingWatches.self].areRefused.store(true, ordering: .relaxed)
+            return nil
+        }
+    }
+}

@@ -1,0 +1,50 @@
+import ConclaveClient
+import ConclaveCore
+import TestLanes
+import Testing
+
+@Suite("Requests that travel together", .onServer, .live)
+struct PipelineTests {
+    @Test("Each sees those before it, and fails by itself")
+    func order() async throws {
+        try await Live.run { live in
+            var pipeline = Pipeline(try await live.connect())
+            let early = pipeline.watchExists(live.path)
+            pipeline.provide(live.path, mode: .persistent, acl: .open)
+            let twice = pipeline.create(live.path, [], mode: .persistent, acl: .open)
+            let bad = pipeline.exists("no path")
+            let child = pipeline.create(live.path + "/a", [7], mode: .ephemeral, acl: .open)
+            let (names, data) = (pipeline.names(below: live.path), pipeline.data(at: live.path + "/a"))
+            await pipeline.send(.soon)
+            #expect(try await data.value().bytes == [7])
+            #expect(try await names.value().names == ["a"])
+            #expect(try await child.value().path == live.path + "/a")
+            #expect(twice.refusal == .nodeExists)
+            #expect(await #expect(throws: ZooKeeperError.self) { try await bad.value() }?.code == .badArguments)
+            // The event of a change is there before an answer that shows it.
+            #expect(try await early.value().change.event?.kind == .created)
+        }
+    }
+
+    @Test("A cancelled task sends nothing, and answers that nobody asks for leave no watch")
+    func dropped() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let code = await Task {
+                withUnsafeCurrentTask { $0?.cancel() }
+                var pipeline = Pipeline(client)
+                let made = pipeline.create(live.path, [], mode: .persistent, acl: .open)
+                await pipeline.send()
+                return await #expect(throws: ZooKeeperError.self) { try await made.value() }?.code
+            }.value
+            #expect(code == .cancelled)
+            await Task {
+                var pipeline = Pipeline(client)
+                _ = pipeline.watchExists(live.path)
+                await pipeline.send()
+            }.value
+            #expect(try await client.exists(live.path) == nil)
+            #expect(client.driver.load == (0, 0, 0))
+        }
+    }
+}

@@ -1,0 +1,153 @@
+import ConclaveClient
+import ConclaveCore
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+@Suite("Round trips", .onServer, .live)
+struct RoundTripTests {
+    enum Contest: CaseIterable {
+        case lock, election, read, write
+
+        /// Returns what gives it up.
+        func win(_ client: ZooKeeperClient, at path: String) async throws -> @Sendable () async -> Void {
+            switch self {
+            case .lock: try await DistributedLock(client, at: path).acquire().release
+            case .election: try await MasterElection(client, at: path).campaign().resign
+            case .read: try await ReadWriteLock(client, at: path).acquireRead().release
+            case .write: try await ReadWriteLock(client, at: path).acquireWrite().release
+            }
+        }
+    }
+
+    @Test(
+        "What is free is got in one, also with a new key; in two if more parents are missing",
+        arguments: Contest.allCases)
+    func free(_ contest: Contest) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            for (path, expected) in [("/a/b/c", 2), ("/a/b/c", 1), ("/a/b/new", 1)] {
+                let log = StepLog()
+                let release = try await log.observe { try await contest.win(client, at: live.path + path) }
+                #expect(log.roundTrips == expected, "\(path)")
+                await release()
+            }
+        }
+    }
+
+    @Test(
+        "A release grants the next session without a request, however far back it has begun",
+        arguments: [Contest.lock, .election, .write])
+    func handOver(_ contest: Contest) async throws {
+        try await Live.run { live in
+            let observer = try await live.connect()
+            let first = try await contest.win(try await live.connect(), at: live.path)
+            var waiters: [(log: StepLog, task: Task<@Sendable () async -> Void, any Error>)] = []
+            for _ in 0..<4 {
+                let (log, client) = (StepLog(), try await live.connect())
+                waiters.append((log, Task { try await log.observe { try await contest.win(client, at: live.path) } }))
+                try await log.settle(at: 2, "answer exists", with: observer)
+            }
+            // It may have held too briefly to expect anybody.
+            await first()
+            var release = try await waiters[0].task.value
+            for (log, task) in waiters.dropFirst() {
+                await release()
+                release = try await task.value
+                #expect(log.count("send") == 0)
+            }
+            await release()
+            #expect(try await live.names(with: observer) == [])
+        }
+    }
+
+    @Test("A waiter whose predecessor gives up lists again, and waits on")
+    func givingUp() async throws {
+        try await Live.run { live in
+            let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
+            let grant = try await DistributedLock(clients[0], at: live.path).acquire()
+            let middle = Task { try await DistributedLock(clients[1], at: live.path).acquire() }
+            try await Live.waitUntil(2, contendAt: live.path, with: clients[0])
+            let log = StepLog()
+            let last = Task { try await log.observe { try await DistributedLock(clients[2], at: live.path).acquire() } }
+            try await log.settle(at: 2, "answer exists", with: clients[0])
+            middle.cancel()
+            try await log.settle(at: 1, "answer exists \(grant.path)", with: clients[0])
+            await grant.release()
+            #expect(try await last.value.token > grant.token)
+        }
+    }
+
+    @Test("The first put into a new queue takes two, the next one")
+    func put() async throws {
+        try await Live.run { live in
+            let queue = DistributedQueue<String>(try await live.connect(), at: live.path + "/new/jobs")
+            #expect(try await StepLog.roundTrips { try await queue.put("a") } == 2)
+            #expect(try await StepLog.roundTrips { try await queue.put("b") } == 1)
+            #expect(try await queue.take(upTo: 2) == ["a", "b"])
+        }
+    }
+
+    @Test("A waiting take or receive has its item two after the notification", arguments: [false, true])
+    func waiting(receives: Bool) async throws {
+        try await Live.run { live in
+            let (producer, consumer) = (try await live.connect(), try await live.connect())
+            try await producer.ensurePath(live.path + "/jobs")
+            let (log, queue) = (StepLog(), DistributedQueue<String>(consumer, at: live.path + "/jobs"))
+            let got = Task {
+                try await log.observe { receives ? try await queue.receive().item : try await queue.take() }
+            }
+            try await log.settle(at: 1, "answer getChildren \(live.path)/jobs-state/claims", with: producer)
+            try await DistributedQueue<String>(producer, at: live.path + "/jobs").put("a")
+            #expect(try await got.value == "a")
+            #expect(log.roundTrips == 2)
+        }
+    }
+
+    @Test("The last member of a count barrier passes in two", arguments: [false, true])
+    func countBarrier(breaks: Bool) async throws {
+        try await Live.run { live in
+            let (first, last) = (try await live.connect(), try await live.connect())
+            for round in Int32(0)..<2 {
+                let log = StepLog()
+                let waiting = Task {
+                    try await log.observe {
+                        try await CountBarrier(first, at: live.path, count: 2, breaks: breaks).pass()
+                    }
+                }
+                try await log.settle(at: 1, "answer transaction", with: last)
+                try await last.sync()
+                let barrier = CountBarrier(last, at: live.path, count: 2, breaks: breaks)
+                #expect(try await StepLog.roundTrips { _ = try await barrier.pass() } == 2)
+                #expect(try await waiting.value == round)
+            }
+        }
+    }
+
+    @Test("The last member of a double barrier enters in two")
+    func doubleBarrier() async throws {
+        try await Live.run { live in
+            let barrier = DoubleBarrier(try await live.connect(), at: live.path, count: 1)
+            let log = StepLog()
+            let member = try await log.observe { try await barrier.enter() }
+            #expect(log.roundTrips == 2)
+            try await member.leave()
+        }
+    }
+
+    @Test("Who has published last publishes with a history in one, and notices another publisher")
+    func history() async throws {
+        try await Live.run { live in
+            let options = ConfigurationOptions<String>(historyLimit: 3)
+            let mine = SharedConfiguration<String>(try await live.connect(), at: live.path, options: options)
+            let theirs = SharedConfiguration<String>(try await live.connect(), at: live.path, options: options)
+            try await mine.publish("0")
+            for value in 1...4 { #expect(try await StepLog.roundTrips { try await mine.publish("\(value)") } == 1) }
+            try await theirs.publish("5")
+            await #expect(throws: ZooKeeperError.self) { try await mine.publish("stale", expecting: .version(4)) }
+            try await mine.publish("6")
+            #expect(try await mine.history().map(\.value) == ["6", "5", "4"])
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import ConclaveClient
+import Testing
+
+/// The requests and answers of some calls, in their order; those of the background are not among them.
+final class StepLog: Sendable {
+    private let steps = Shared<[String]>([])
+
+    func observe<R>(_ body: () async throws -> R) async rethrows -> R {
+        try await ClientStep.$observer.withValue({ [steps] step in steps.change { $0.append(step) } }) {
+            try await body()
+        }
+    }
+
+    /// How often requests were waited for: what is sent before the next answer travels together.
+    var roundTrips: Int {
+        let steps = steps.value
+        return zip(steps, steps.dropFirst()).count { $0.hasPrefix("send") && $1.hasPrefix("answer") }
+    }
+
+    func count(_ prefix: String) -> Int { steps.value.count { $0.hasPrefix(prefix) } }
+
+    /// Returns when there are so many steps that begin so, and forgets all steps.
+    func settle(at count: Int, _ prefix: String, with client: ZooKeeperClient) async throws {
+        while self.count(prefix) < count { try await client.sync() }
+        steps.change { $0 = [] }
+    }
+
+    /// The round trips of one call.
+    static func roundTrips(of body: () async throws -> Void) async rethrows -> Int {
+        let log = StepLog()
+        try await log.observe(body)
+        return log.roundTrips
+    }
+}
+
+extension Live {
+    /// A session whose bytes are counted.
+    func connectCounted() async throws -> (client: ZooKeeperClient, relay: Relay) {
+        let server = try #require(LiveServer.servers.split(separator: ",").first?.split(separator: ":").last)
+        let relay = try Relay(to: try #require(Int(server)))
+        return (try await connect(to: relay.connectString), relay)
+    }
+}

@@ -17,7 +17,8 @@ public import ConclaveCore
 /// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
 /// - **Session loss**: waiters throw `sessionExpired`; holders are told `lost`. A lost connection alone ends neither:
 ///   waiters wait on, holders go on within the hold window.
-/// - **Cost**: 2 requests to get it uncontended and 1 to give it up; with waiters 2 watches and 1 listing more each.
+/// - **Cost**: 1 round trip to get it uncontended and 1 to give it up. A waiter needs 1 more for its watches, and a
+///   listing if its predecessor leaves no receipt. A session that arrives lists all contenders once.
 ///   Holds longer than 20 ms cost one more request for a watch on the own node, unless the client had to wait.
 /// - **Not reentrant** unless asked for: a task that waits for what it holds itself gets `selfDeadlock` instead of
 ///   hanging. If `isReentrant`, a scope inside of another on the same path and client, in the same tree of tasks, gets
@@ -143,7 +144,8 @@ public struct DistributedLock: Sendable {
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
     ///
-    /// - Cost: 1 request while somebody holds, 3 to get it (first come: 1 and 1, and up to 2 more after another session has held).
+    /// - Cost: 1 request while somebody holds, 2 round trips to get it (first come: 1 and 1, and up to 2 more after
+    ///   another session has held).
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }

@@ -16,6 +16,7 @@ public import ConclaveCore
 /// - **Layout**: `<path>/queue-|<moment>|<n>`, as Curator's `DistributedDelayQueue`: milliseconds since 1970 in
 ///   hexadecimal digits. Items without a moment are due at once.
 /// - **Cost**: as there; one of those who wait lists the queue when the next item is due, and at least once a minute.
+///   A long queue is followed with a persistent watch instead, and checked once a second.
 public final class DelayQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     private var core: QueueCore<Item> { sessions.core }

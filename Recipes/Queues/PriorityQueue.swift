@@ -15,7 +15,8 @@ public import ConclaveCore
 ///   that were put before. Several clients that take at the same time spread over items of the same priority only.
 /// - **Layout**: `<path>/queue-<priority><n>` as Curator's `DistributedPriorityQueue`, or `<path>/entry-<priority>-<n>`
 ///   as kazoo's `Queue`. Items of both are taken, in one order; those without a priority have 0.
-/// - **Cost**: put as there; take 3 requests, of which one lists the queue.
+/// - **Cost**: put as there; take 3 requests, of which one lists the queue. A long queue is followed with a persistent
+///   watch instead, and that request reads only its `Stat`.
 public final class PriorityQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     private var core: QueueCore<Item> { sessions.core }

@@ -99,11 +99,11 @@ final class LocalSeat: Sendable {
         }
     }
 
-    func listed(_ names: [String], on connection: UInt32) {
+    func listed(_ names: [String], areAll: Bool, on connection: UInt32) {
         // Who is alone learns all that from its own look at the names.
         guard bench.count > 1 else { return }
         let sorted = names.compactMap(ContenderName.init).sorted()
-        change { line, _ in line.listed(sorted, areAll: sorted.count == names.count, on: connection) }
+        change { line, _ in line.listed(sorted, areAll: areAll && sorted.count == names.count, on: connection) }
     }
 
     func granted(asFirstOn connection: UInt32?) {

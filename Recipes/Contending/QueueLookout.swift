@@ -40,6 +40,8 @@ final class QueueLookout {
     private var connection: UInt32 = 0
     /// The watch on the own node, and which writes to it a listing has followed.
     private var own: (path: String, watch: Watch, version: Int32)?
+    /// Who is in the way, by the end of a long queue.
+    private var glimpsed: ContenderName?
     private var hasMetOthers = false
 
     init(_ attempt: Attempt, at parent: String, trusting trust: Trust) {
@@ -61,14 +63,14 @@ final class QueueLookout {
     ) async throws(ZooKeeperError) -> CreatedNode {
         let bench = if case .line = trust { LocalSeat.Bench.at(parent, of: client) } else { LocalSeat.Bench?.none }
         while true {
-            (seat, asked, own) = (nil, nil, nil)
+            (seat, asked, own, glimpsed) = (nil, nil, nil, nil)
             var pipeline = Pipeline(client)
             let (connection, lists) = (client.connectionNumber, listsAtOnce(behind: bench?.count ?? 0))
             // Behind a crowd the parent is there.
             if lists || parents.hasMissed { parents.provide(in: &pipeline) }
             let made = pipeline.create(prefix, identity, mode: .ephemeralSequential, acl: attempt.acl)
             if lists {
-                ask(in: &pipeline)
+                asked = (pipeline.names(below: parent, newest: needsOnlyTheEnd ? Self.glimpse : nil), connection)
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in
@@ -78,7 +80,9 @@ final class QueueLookout {
             do throws(ZooKeeperError) {
                 let node = try await made.value()
                 parents.found()
-                if let name = ContenderName(NodeName(ofNodeAt: node.path).text) { seat?.named(name, on: connection) }
+                guard let name = ContenderName(NodeName(ofNodeAt: node.path).text) else { return node }
+                seat?.named(name, on: connection)
+                await takeGlimpse(from: name)
                 return node
             } catch {
                 (seat, asked) = (nil, nil)
@@ -91,11 +95,40 @@ final class QueueLookout {
     /// Whether a listing is likely to be needed. Behind the first few of its session a contender learns enough from them.
     private func listsAtOnce(behind count: Int) -> Bool {
         guard case .line(let role) = trust else { return true }
-        // Only a listing shows a deadlock with the own task. Another client may know the same queue by another path.
-        let mayDeadlock = TaskHolds.current.contains { scope in
+        return mayDeadlock || count < (role.isShared ? 16 : 2)
+    }
+
+    /// Only a whole listing shows a deadlock with the own task. Another client may know the same queue by another path.
+    private var mayDeadlock: Bool {
+        TaskHolds.current.contains { scope in
             scope.hold.client !== client || scope.hold.nodes.contains { $0.parent.isSameNode(as: parent) }
         }
-        return mayDeadlock || count < (role.isShared ? 16 : 2)
+    }
+
+    /// How many of the newest nodes show the one before the own, although others come at the same time.
+    private static let glimpse: Int32 = 16
+
+    /// Whether any node before the own one means that it has to wait.
+    private var needsOnlyTheEnd: Bool {
+        switch trust {
+        case .listings: false
+        case .receipts: !attempt.isTry && !attempt.isImmediate && !mayDeadlock
+        case .line(let role): !role.isShared && !mayDeadlock
+        }
+    }
+
+    /// If the first listing is only the end of the queue, it tells whom to wait for and nothing else.
+    ///
+    /// What is left out is older, and so has a lower number. The exception is a node that has replaced another, and that one
+    /// gives no receipt.
+    private func takeGlimpse(from name: ContenderName) async {
+        // An error is thrown to whoever asks for the names.
+        guard let listing = asked, let end = try? await listing.names.value(), end.names.count < end.stat.numChildren
+        else { return }
+        asked = nil
+        seat?.listed(end.names, areAll: false, on: listing.connection)
+        let obstacle = QueuePlace(of: name, isShared: false, among: end.names)?.obstacle
+        if let obstacle, Strangers.isUsual(obstacle.text) { glimpsed = obstacle }
     }
 
     // MARK: - Listing
@@ -115,10 +148,11 @@ final class QueueLookout {
         }
         guard let asked = asked.take() else { preconditionFailure("a listing has been asked for") }
         let names = try await asked.names.value().names
+        glimpsed = nil
         connection = asked.connection
         if own == nil, seat == nil { parents.seen() }
         if names.count > 1 { hasMetOthers = true }
-        seat?.listed(names, on: connection)
+        seat?.listed(names, areAll: true, on: connection)
         return names
     }
 
@@ -134,7 +168,8 @@ final class QueueLookout {
         tell: () async -> Void = {}
     ) async throws(ZooKeeperError) -> News {
         let path = NodePath.text(of: name.text, below: parent)
-        var obstacle = listed
+        var obstacle = listed ?? glimpsed
+        glimpsed = nil
         hasMetOthers = true
         while let seat {
             connection = client.connectionNumber

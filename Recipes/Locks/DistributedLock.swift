@@ -18,7 +18,7 @@ public import ConclaveCore
 /// - **Session loss**: waiters throw `sessionExpired`; holders are told `lost`. A lost connection alone ends neither:
 ///   waiters wait on, holders go on within the hold window.
 /// - **Cost**: 1 round trip to get it uncontended and 1 to give it up. A waiter needs 1 more for its watches, and a
-///   listing if its predecessor leaves no receipt. A session that arrives lists all contenders once.
+///   listing if its predecessor leaves no receipt. On Apache's servers it lists all contenders when it arrives.
 ///   Holds longer than 20 ms cost one more request for a watch on the own node, unless the client had to wait.
 /// - **Not reentrant** unless asked for: a task that waits for what it holds itself gets `selfDeadlock` instead of
 ///   hanging. If `isReentrant`, a scope inside of another on the same path and client, in the same tree of tasks, gets

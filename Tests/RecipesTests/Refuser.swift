@@ -123,7 +123,7 @@ extension Refuser.State {
         case .check(let path, _): "check below \(parent(path))"
         case .exists(let path, let watch): "\(watch ? "watch" : "exists") \(path.text)"
         case .getData(let path, _): "get \(path.text)"
-        case .getChildren(let path, _), .getChildren2(let path, _): "list \(path.text)"
+        case .getChildren(let path, _), .getChildren2(let path, _, _): "list \(path.text)"
         case .sync(let path): "sync \(path.text)"
         case .multi(let parts), .multiRead(let parts): parts.map(kind).joined(separator: ", ")
         default: "\(request)"

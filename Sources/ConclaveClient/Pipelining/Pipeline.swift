@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 import ConclaveWire
+import Synchronization
 
 /// Requests that travel together. The servers perform those of a session in order, so each sees the effects of those before it,
 /// and all cost one round trip.
@@ -88,11 +89,15 @@ package struct Pipeline {
     }
 
     /// The children in the server's order: sorting a long list takes longer than fetching it.
-    package mutating func names(below path: String) -> Pending<Children> {
-        add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
+    ///
+    /// - Parameter newest: how many of the newest are enough. A server that is known to be Conclave's may leave out older ones,
+    ///   which `numChildren` shows. Others are not asked: not every server passes over bytes behind a request.
+    package mutating func names(below path: String, newest: Int32? = nil) -> Pending<Children> {
+        let newest = newest != nil && driver.state.withLock { $0.machine.confirmsPings } ? newest : nil
+        return add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
             try driver.unsortedChildren(outcome, path)
         } request: { driver throws(ZooKeeperError) in
-            .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false)
+            .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false, newest: newest)
         }
     }
 

@@ -100,7 +100,11 @@ extension ServerMachine {
         try requireRead(node, slot)
         if request.flag { try watch(request.path, in: reader.bytes, .child, slot) }
         let start = beginReply(slot, xid: header.xid)
-        childLists.write(childrenOf: node, in: tree, into: &slots[slot].output)
+        if header.operation == .getChildren2, let newest = NewestChildren.read(from: &reader) {
+            tree.writeChildNames(of: node, newest: Int(newest), into: &slots[slot].output)
+        } else {
+            childLists.write(childrenOf: node, in: tree, into: &slots[slot].output)
+        }
         if header.operation == .getChildren2 { slots[slot].output.writeStat(tree.stat(of: node)) }
         endReply(slot, start, received: received)
     }

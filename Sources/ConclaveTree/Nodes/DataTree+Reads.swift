@@ -69,6 +69,24 @@ extension DataTree {
         }
     }
 
+    /// The same for at most so many of the newest children: each that is left out is older than each that is written.
+    ///
+    /// Cost: a step for each child, for those of a snapshot of Apache's are in no order.
+    package func writeChildNames(of node: NodeIndex, newest limit: Int, into writer: inout ByteWriter) {
+        var (child, newestLeftOut) = (firstChild(of: node.rawValue), Int64.min)
+        for _ in 0..<max(0, childCount(of: node) - limit) {
+            newestLeftOut = max(newestLeftOut, nodes[child].czxid)
+            child = nodes[child].next
+        }
+        var chosen: [UInt32] = []
+        while child != NodeRecord.none {
+            if nodes[child].czxid > newestLeftOut { chosen.append(child) }
+            child = nodes[child].next
+        }
+        writer.writeInt32(Int32(truncatingIfNeeded: chosen.count))
+        for child in chosen { writer.writeBuffer(nameSlice(of: child)) }
+    }
+
     /// The names of the children, the oldest child first.
     package func childNames(of node: NodeIndex) -> [[UInt8]] {
         var names: [[UInt8]] = []

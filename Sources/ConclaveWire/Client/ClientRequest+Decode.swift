@@ -17,7 +17,9 @@ extension ClientRequest {
         case .getACL: .getACL(path: try reader.readPath())
         case .setACL: .setACL(path: try reader.readPath(), acl: try reader.readACL(), version: try reader.readInt32())
         case .getChildren: .getChildren(path: try reader.readPath(), watch: try reader.readBool())
-        case .getChildren2: .getChildren2(path: try reader.readPath(), watch: try reader.readBool())
+        case .getChildren2:
+            .getChildren2(
+                path: try reader.readPath(), watch: try reader.readBool(), newest: NewestChildren.read(from: &reader))
         case .sync: .sync(path: try reader.readPath())
         case .ping: .ping
         case .check: .check(path: try reader.readPath(), version: try reader.readInt32())

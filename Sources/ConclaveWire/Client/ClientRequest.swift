@@ -13,7 +13,8 @@ package enum ClientRequest: Equatable, Sendable {
     case getACL(path: NodePath)
     case setACL(path: NodePath, acl: [ACL], version: Int32)
     case getChildren(path: NodePath, watch: Bool)
-    case getChildren2(path: NodePath, watch: Bool)
+    /// With a count: see ``NewestChildren``.
+    case getChildren2(path: NodePath, watch: Bool, newest: Int32? = nil)
     case sync(path: NodePath)
     case ping
     /// Allowed by servers only inside a multi.

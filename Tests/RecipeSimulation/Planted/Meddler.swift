@@ -87,7 +87,7 @@ struct Meddler: Sendable {
             return .setData(path: path, data: data, version: -1)
         case (.takesWakingForDone, .exists(let path, watch: false)) where path.text.hasSuffix("/done"):
             return exchange(&wasWoken, with: false) ? .exists(path: NodePath(Play.beatPath), watch: false) : request
-        case (.listsWithoutWatch, .getChildren2(let path, _)): return .getChildren2(path: path, watch: false)
+        case (.listsWithoutWatch, .getChildren2(let path, _, _)): return .getChildren2(path: path, watch: false)
         case (.readsWithoutWatch, .getData(let path, _)): return .getData(path: path, watch: false)
         case (.cleansOnce, .delete(let path, _)): return doubtful.contains(path.text) ? Self.nothing : request
         case (.leavesCancelled, .sync(let path)):
@@ -194,7 +194,7 @@ struct Meddler: Sendable {
         switch (asked.sent, body) {
         case (_, .created(let path, _)), (.create, .path(let path)): made.insert(path)
         case (_, .multi(let results)): for case .created(let path, _) in results { made.insert(path) }
-        case (.getChildren2(let path, _), .children(let names, _)):
+        case (.getChildren2(let path, _, _), .children(let names, _)):
             let sorted = names.compactMap(ContenderName.init).sorted()
             contenders[path.text] = sorted.map { NodePath.text(of: $0.text, below: path.text) }
         default: break
@@ -209,7 +209,7 @@ struct Meddler: Sendable {
         switch (asked.meant, body) {
         case (.delete, _) where bug == .ignoresLostHold && error == .noNode: error = .ok
         case (.multi, .multi(let results)) where bug == .repeatsLastNumber: body = .multi(results.map(Self.lowered))
-        case (.getChildren2(let path, _), .children(let names, let stat)):
+        case (.getChildren2(let path, _, _), .children(let names, let stat)):
             body = .children(names.filter { isSeen($0, below: path.text) } + doubles(below: path.text), stat)
             hasHeard = false
         case (.exists(let path, _), .stat(var stat)):

@@ -27,7 +27,9 @@ enum WireForm {
         case .getData(let path, _): return .get(path.text)
         // Without facts, as among several reads.
         case .getChildren(let path, _): return .bundle([.children(path.text)])
-        case .getChildren2(let path, _): return .children(path.text)
+        case .getChildren2(let path, _, nil): return .children(path.text)
+        // Which of the children are listed is judged by the grants that come of it.
+        case .getChildren2(let path, _, _): return .exists(path.text)
         case .sync(let path): return .sync(path.text)
         case .getACL, .setACL, .ping, .reconfig, .checkWatches, .removeWatches, .auth, .sasl, .setWatches,
             .getEphemerals,
@@ -41,7 +43,7 @@ enum WireForm {
         switch request {
         case .exists(let path, watch: true), .getData(let path, watch: true):
             TreeWatchKey(path: path.text, isOnChildren: false)
-        case .getChildren(let path, watch: true), .getChildren2(let path, watch: true):
+        case .getChildren(let path, watch: true), .getChildren2(let path, watch: true, _):
             TreeWatchKey(path: path.text, isOnChildren: true)
         default: nil
         }
@@ -49,6 +51,7 @@ enum WireForm {
 
     static func response(_ body: ReplyBody, to request: Model.Request) -> Model.Response {
         if case .sync = request { return .done }
+        if case .exists = request, case .children(_, let stat) = body { return .stat(facts(stat)) }
         return switch body {
         case .path(let path), .created(let path, _): .created(path)
         case .stat(let stat): .stat(facts(stat))

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import Foundation
 import TestLanes
 import Testing
 
@@ -41,6 +42,33 @@ struct CrowdTests {
             // Between two sessions a release that comes before the next one's watch costs a listing.
             #expect(sessions.reduce(0) { $0 + $1.relay.answerBytes } / 500 <= (processes == 1 ? 2_048 : 4_096))
             #expect(try await live.names(with: sessions[0].client) == [])
+        }
+    }
+
+    @Test(
+        "A session that joins a long queue reads only its end, and waits for the last of it",
+        .enabled(if: ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil))
+    func longQueue() async throws {
+        try await Live.run { live in
+            let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
+            defer { relay.stop() }
+            // After its first write a client knows whose server it has.
+            try await client.ensurePath(live.path)
+            try await client.sync()
+            var nodes: [String] = []
+            for _ in 0..<300 {
+                let prefix = "\(live.path)/_c_\(AttemptID(drawnBy: other).text)-lock-"
+                nodes.append(try await other.create(prefix, mode: .ephemeralSequential).path)
+            }
+            let (log, before) = (StepLog(), relay.answerBytes)
+            let waiter = Task { try await log.observe { try await DistributedLock(client, at: live.path).acquire() } }
+            try await log.settle(at: 1, "answer exists \(nodes[299])-released", with: other)
+            #expect(relay.answerBytes - before <= 2_048)
+            // The one before it goes without a receipt.
+            try await other.delete(nodes[299])
+            try await log.settle(at: 1, "answer exists \(nodes[298])", with: other)
+            await other.close()
+            #expect(try await waiter.value.isHeld)
         }
     }
 

@@ -26,6 +26,29 @@ struct PipelineTests {
         }
     }
 
+    @Test("A listing of the newest children has the last of them, and whatever it leaves out is older")
+    func newest() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            try await client.ensurePath(live.path)
+            for name in ["d", "a", "c"] { try await client.create("\(live.path)/\(name)") }
+            // These two are equally old.
+            try await client.transaction(["y", "x"].map { .create("\(live.path)/\($0)", []) })
+            try await client.create(live.path + "/b")
+            let all: Set = ["a", "b", "c", "d", "x", "y"]
+            for (count, expected) in [(1, ["b"]), (2, ["b"]), (3, ["b", "x", "y"]), (6, all), (7, all)]
+                as [(Int32, Set<String>)]
+            {
+                var pipeline = Pipeline(client)
+                let listing = pipeline.names(below: live.path, newest: count)
+                await pipeline.send()
+                let children = try await listing.value()
+                #expect(Set(children.names) == (client.confirmsPings ? expected : all))
+                #expect(children.stat.numChildren == 6)
+            }
+        }
+    }
+
     @Test("A cancelled task sends nothing, and answers that nobody asks for leave no watch")
     func dropped() async throws {
         try await Live.run { live in

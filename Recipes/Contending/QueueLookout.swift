@@ -40,7 +40,7 @@ final class QueueLookout {
     private var connection: UInt32 = 0
     /// The watch on the own node, and which writes to it a listing has followed.
     private var own: (path: String, watch: Watch, version: Int32)?
-    /// Who is in the way, by the end of a long queue.
+    /// Who is in the way, as far as that is known without a listing of its own.
     private var glimpsed: ContenderName?
     private var hasMetOthers = false
 
@@ -70,7 +70,7 @@ final class QueueLookout {
             if lists || parents.hasMissed { parents.provide(in: &pipeline) }
             let made = pipeline.create(prefix, identity, mode: .ephemeralSequential, acl: attempt.acl)
             if lists {
-                asked = (pipeline.names(below: parent, newest: needsOnlyTheEnd ? Self.glimpse : nil), connection)
+                asked = (pipeline.names(below: parent, newest: needsOnlyTheEnd ? Self.newest : nil), connection)
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in
@@ -106,7 +106,7 @@ final class QueueLookout {
     }
 
     /// How many of the newest nodes show the one before the own, although others come at the same time.
-    private static let glimpse: Int32 = 16
+    private static let newest: Int32 = 16
 
     /// Whether any node before the own one means that it has to wait.
     private var needsOnlyTheEnd: Bool {
@@ -127,11 +127,20 @@ final class QueueLookout {
         else { return }
         asked = nil
         seat?.listed(end.names, areAll: false, on: listing.connection)
-        let obstacle = QueuePlace(of: name, isShared: false, among: end.names)?.obstacle
+        glimpse(end.names, from: name)
+    }
+
+    private func glimpse(_ names: [String], from name: ContenderName) {
+        let obstacle = QueuePlace(of: name, isShared: false, among: names)?.obstacle
         if let obstacle, Strangers.isUsual(obstacle.text) { glimpsed = obstacle }
     }
 
     // MARK: - Listing
+
+    /// The own node has been found after a lost answer. The listing in which it was tells whom to wait for.
+    func found(in listing: SharedListing, _ name: ContenderName) {
+        if needsOnlyTheEnd { glimpse(listing.names, from: name) }
+    }
 
     /// Whether a listing is on its way.
     var hasAsked: Bool { asked != nil }
@@ -213,8 +222,10 @@ final class QueueLookout {
         guard let awaited, awaited.stat == nil, awaited.change.event?.kind == .created,
             stat == nil || change.event?.kind == .deleted, isWatching(path), connection == client.connectionNumber
         else { return .unclear }
-        // Apache's 3.8 tells no zxid. The session could then move to a server that lacks what the last holder has written.
-        return awaited.change.event?.zxid == nil ? .unclear : .free
+        guard awaited.change.event?.zxid == nil else { return .free }
+        // Events of Apache's 3.8 tell no zxid, and an answer does. Without one the session could move to a server that lacks
+        // what the last holder has written.
+        return try await client.exists(path) != nil && connection == client.connectionNumber ? .free : .unclear
     }
 
     /// Sees to it that the attempt's waits end with a change of the own node; `false` if that has news already.

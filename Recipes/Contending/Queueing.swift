@@ -167,14 +167,15 @@ final class Queueing {
     private func find(_ id: AttemptID) async throws(ZooKeeperError) -> Node? {
         while true {
             do throws(ZooKeeperError) {
-                let marked = try await client.children(of: attempt.path).names.filter { $0.contains(id.text) }
-                    .compactMap(ContenderName.init).sorted()
+                let listing = try await SharedListing.below(attempt.path, with: client)
+                let marked = listing.names(of: id).compactMap(ContenderName.init).sorted()
                 guard let first = marked.first else { return nil }
                 for twin in marked.dropFirst() { attempt.remove(node(twin.text)) }
                 guard let stat = try await client.exists(node(first.text)) else { return nil }
-                return try accept(node(first.text), stat)
+                let own = try accept(node(first.text), stat)
+                if own != nil { lookout.found(in: listing, first) }
+                return own
             } catch {
-                if error.code == .noNode { return nil }
                 try await attempt.recover(from: error)
             }
         }
@@ -285,7 +286,7 @@ final class Queueing {
 
     /// For whoever is woken only when the one directly before it goes. A look that fails is left out.
     private func tellPosition(_ own: Node) async {
-        guard let names = try? await client.children(of: attempt.path).names else { return }
+        guard let names = try? await SharedListing.below(attempt.path, with: client).names else { return }
         let contenders = strangers.without(names)
         guard let place = QueuePlace(of: own.name, isShared: isShared, among: contenders) else { return }
         report?.tell(QueuePosition(ahead: place.ahead, total: contenders.count { ContenderName($0) != nil }))
@@ -360,7 +361,7 @@ final class Queueing {
 
     private func sweep(_ id: AttemptID) {
         attempt.client.cleaner.start { [path = attempt.path] client throws(ZooKeeperError) in
-            try await client.sweep(below: path, mark: id.text)
+            try await client.sweep(below: path, after: id)
         }
     }
 }

@@ -83,15 +83,10 @@ extension ZooKeeperClient {
         }
     }
 
-    /// Deletes every child whose name contains the mark, after a sync.
-    func sweep(below parent: String, mark: String) async throws(ZooKeeperError) {
-        do {
-            try await sync(parent)
-            for name in try await children(of: parent).names where name.contains(mark) {
-                try await deleteIfPresent(NodePath.text(of: name, below: parent))
-            }
-        } catch let error where error.code == .noNode {
-            // Without the parent there is nothing below it.
+    /// Deletes every child that bears the id of an attempt, after a sync.
+    func sweep(below parent: String, after attempt: AttemptID) async throws(ZooKeeperError) {
+        for name in try await SharedListing.below(parent, with: self).names(of: attempt).sorted() {
+            try await deleteIfPresent(NodePath.text(of: name, below: parent))
         }
     }
 

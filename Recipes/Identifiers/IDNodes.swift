@@ -59,7 +59,7 @@ struct IDNodes: Hashable, Sendable {
             // A node of a session that was lost stays too: it is persistent.
             if !areKept, error.isOutcomeUnknown || error.code == .sessionExpired {
                 sessions.session.cleaner.start { client throws(ZooKeeperError) in
-                    try await client.sweep(below: path, mark: attempt.text)
+                    try await client.sweep(below: path, after: attempt)
                 }
             }
             throw error

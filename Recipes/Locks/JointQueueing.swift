@@ -286,7 +286,7 @@ final class JointQueueing {
         case .unknown:
             for member in members {
                 attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in
-                    try await client.sweep(below: member.path, mark: id.text)
+                    try await client.sweep(below: member.path, after: id)
                 }
             }
         }

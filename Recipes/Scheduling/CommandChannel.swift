@@ -83,7 +83,7 @@ public struct CommandChannel: Sendable {
         } catch {
             if error.code == .cancelled || error.code == .deadlineExceeded {
                 client.cleaner.start { [commandsPath] client throws(ZooKeeperError) in
-                    try await client.sweep(below: commandsPath, mark: id.text)
+                    try await client.sweep(below: commandsPath, after: id)
                 }
             }
             throw error

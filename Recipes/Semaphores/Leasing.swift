@@ -319,7 +319,7 @@ final class Leasing {
         case .unknown:
             for parent in [plan.locks, plan.leases] {
                 attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in
-                    try await client.sweep(below: parent, mark: id.text)
+                    try await client.sweep(below: parent, after: id)
                 }
             }
         }

@@ -11,6 +11,7 @@ final class Relay: Sendable {
         var losesNextAnswer = false
         var isStopped = false
         var answerBytes = 0
+        var holdsAnswers = false
     }
 
     let port: Int
@@ -47,13 +48,16 @@ final class Relay: Sendable {
     /// Cuts every connection; new ones are taken.
     func drop() {
         state.withLock { state in
-            state.losesNextAnswer = false
+            (state.losesNextAnswer, state.holdsAnswers) = (false, false)
             for socket in state.sockets { shutdown(socket, Self.bothWays) }
         }
     }
 
     /// Lets requests through, but cuts the connection in place of the next answer.
     func loseNextAnswer() { state.withLock { $0.losesNextAnswer = true } }
+
+    /// Lets requests through and swallows all answers, until the connections are cut.
+    func holdAnswers() { state.withLock { $0.holdsAnswers = true } }
 
     /// Refuses new connections and cuts all others. May be called repeatedly.
     func stop() {
@@ -124,6 +128,7 @@ final class Relay: Sendable {
         while true {
             let count = recv(from, &buffer, buffer.count, 0)
             guard count > 0 else { return }
+            if isAnswer, state.withLock(\.holdsAnswers) { continue }
             let isLost =
                 isAnswer
                 && state.withLock { state in

@@ -72,6 +72,32 @@ struct CrowdTests {
         }
     }
 
+    @Test("Tasks whose creates all go unanswered look for their nodes together", arguments: [false, true])
+    func unanswered(giveUp: Bool) async throws {
+        try await Live.run { live in
+            let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
+            defer { relay.stop() }
+            let first = try await DistributedLock(other, at: live.path).acquire()
+            let (lock, sent) = (DistributedLock(client, at: live.path), StepLog())
+            relay.holdAnswers()
+            let tasks = (0..<300).map { _ in Task { try await sent.observe { try await lock.withLock { _ in } } } }
+            try await Live.waitUntil(301, contendAt: live.path, with: other)
+            if giveUp {
+                for task in tasks { task.cancel() }
+                for task in tasks { _ = await task.result }
+            }
+            let before = relay.answerBytes
+            relay.drop()
+            if !giveUp { try await sent.settle(at: 900, "answer exists", with: other) }
+            await first.release()
+            for task in tasks { #expect(((try? await task.value) == nil) == giveUp) }
+            await lock.waitUntilClean()
+            #expect(try await live.names(with: other) == [])
+            // A listing has 17 KB.
+            #expect((relay.answerBytes - before) / 300 <= 3_000)
+        }
+    }
+
     @Test("Readers do not list for each of them")
     func readers() async throws {
         try await Live.run { live in

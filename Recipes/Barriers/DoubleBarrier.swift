@@ -84,6 +84,10 @@ public struct DoubleBarrier: Sendable {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew) {
             attempt throws(ZooKeeperError) in
+            // Before the own node is asked for: who gives up here has nothing to withdraw, and adds no work for the next.
+            try await attempt.repeating { () async throws(ZooKeeperError) in
+                try await DoubleBarrierWithdrawal.overtake(at: path, of: attempt.client)
+            }
             do throws(ZooKeeperError) {
                 try await enter(nodes, attempt)
             } catch {
@@ -128,11 +132,6 @@ public struct DoubleBarrier: Sendable {
 
     /// Makes the own node, and waits until so many are there.
     private func enter(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
-        for earlier in DoubleBarrierWithdrawal.pending(at: path, of: attempt.client) {
-            try await attempt.repeating { () async throws(ZooKeeperError) in
-                try await attempt.client.deleteIfPresent(earlier)
-            }
-        }
         let departures = breaks ? try await departures(nodes, attempt) : nil
         let (created, first) = try await makeOwn(nodes, attempt)
         var asked = first

@@ -40,8 +40,13 @@ final class DoubleBarrierWithdrawal: Sendable {
         }
     }
 
-    /// The paths of the nodes that this client is about to remove at a barrier.
-    static func pending(at path: String, of client: ZooKeeperClient) -> [String] {
-        client.locals[Table.self].members.withLock { $0.filter { $0.path.isSameNode(as: path) }.map(\.own) }
+    /// Deletes the nodes that this client is about to remove at a barrier, in one round trip.
+    static func overtake(at path: String, of client: ZooKeeperClient) async throws(ZooKeeperError) {
+        let pending = client.locals[Table.self].members.withLock { $0.filter { $0.path.isSameNode(as: path) } }
+        guard !pending.isEmpty else { return }
+        var pipeline = Pipeline(client)
+        let answers = pending.map { pipeline.delete($0.own) }
+        await pipeline.send()
+        for answer in answers { _ = try await answer.valueIfPresent() }
     }
 }

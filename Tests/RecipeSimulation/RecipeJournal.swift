@@ -169,6 +169,8 @@ package struct RecipeJournal: Sendable {
     var connected = ConnectedTime()
     var work: [BoardWork] = []
     var views: [BoardView] = []
+    /// The last session that the client has begun to close, or has seen end.
+    var releasedSession = SessionID.none
     /// How often something has happened that no judge needs to know more of.
     private(set) var tallies: [String: Int] = [:]
     var waits: [Wait] = []

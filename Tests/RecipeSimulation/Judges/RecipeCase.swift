@@ -35,6 +35,7 @@ struct RecipeCase {
         holds = all.filter { !$0.holding.isMode }
         modes = all.filter(\.holding.isMode)
         livingSessions = Set(journals.filter(\.isAlive).map(\.journal.session).filter { $0 != .none })
+            .subtracting(journals.map(\.journal.releasedSession))
     }
 
     func holds(at place: Scenario.Place) -> [Hold] { holds.filter { $0.holding.path == place.path } }

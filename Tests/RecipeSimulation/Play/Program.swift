@@ -327,7 +327,7 @@ final class Program: @unchecked Sendable {
         guard until != believedUntil else { return }
         process.tell { world in
             if until <= .start {
-                isReleased = true
+                (isReleased, journal.releasedSession) = (true, session)
                 world.observe(.released(session))
             } else if until > believedUntil {
                 world.observe(.held(session, until: until))

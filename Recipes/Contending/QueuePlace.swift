@@ -21,7 +21,7 @@ package struct QueuePlace: Hashable, Sendable {
         var ahead = 0
         var isBehindOwnHold = false
         for text in names {
-            if text.isSameNode(as: own.text) {
+            if text == own.text {
                 isPresent = true
                 continue
             }

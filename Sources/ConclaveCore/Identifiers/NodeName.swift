@@ -48,7 +48,7 @@ extension String {
     package func isSameNode(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         var (left, right) = (self, other)
-        // Safe: the pointers do not leave the closures. The views of the strings take ten times as long.
+        // Safe: the pointers do not leave the closures. The views of the strings are slower.
         return left.withUTF8 { left in right.withUTF8 { unsafe left.elementsEqual($0) } }
     }
 

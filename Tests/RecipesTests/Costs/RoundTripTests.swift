@@ -42,6 +42,8 @@ struct RoundTripTests {
     func handOver(_ contest: Contest) async throws {
         try await Live.run { live in
             let observer = try await live.connect()
+            // After its first write a client knows whose server it has.
+            try await observer.ensurePath(live.path)
             let first = try await contest.win(try await live.connect(), at: live.path)
             var waiters: [(log: StepLog, task: Task<@Sendable () async -> Void, any Error>)] = []
             for _ in 0..<4 {
@@ -55,7 +57,8 @@ struct RoundTripTests {
             for (log, task) in waiters.dropFirst() {
                 await release()
                 release = try await task.value
-                #expect(log.count("send") == 0)
+                // Apache's 3.8 tells the zxid of the release only in an answer.
+                #expect(log.count("send") == (observer.confirmsPings ? 0 : min(1, log.count("send exists"))))
             }
             await release()
             #expect(try await live.names(with: observer) == [])

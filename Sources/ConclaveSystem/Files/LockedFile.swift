@@ -58,7 +58,7 @@ package struct LockedFile: Sendable {
         }
         device = UInt64(truncatingIfNeeded: status.st_dev)
         inode = UInt64(truncatingIfNeeded: status.st_ino)
-        wasWritableByOthers = status.st_mode & mode_t(S_IWGRP | S_IWOTH) != 0
+        wasWritableByOthers = status.st_mode & 0o022 != 0
     }
 
     /// Sets the mode 0600.

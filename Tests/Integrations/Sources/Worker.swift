@@ -45,7 +45,7 @@ struct Plan: Codable, ConfigurationValue { let task: String }
         for try await plan in SharedConfiguration<Plan>(ensemble, at: "/shop/plan").updates {
             try await withSpan("plan") { _ in
                 // Other programs change the stock too. Whatever is written goes with `grant.token`.
-                try await DistributedLock(ensemble, at: "/shop/stock", identity: name).withLock { grant in
+                try await DistributedLock(ensemble, at: "/shop/locks/stock", identity: name).withLock { grant in
                     logger.info("did \(plan.value.task)", metadata: ["token": "\(grant.token)"])
                 }
             }

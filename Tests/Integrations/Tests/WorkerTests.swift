@@ -38,7 +38,7 @@ struct WorkerTests {
             #expect(ContinuousClock.now - start < .seconds(5))
             try await client.sync()
             #expect(try await master.candidates().isEmpty)
-            #expect(try await DistributedLock(client, at: "/shop/stock").contenders().isEmpty)
+            #expect(try await DistributedLock(client, at: "/shop/locks/stock").contenders().isEmpty)
             try check(spans: end.log)
             check(metrics: end.metrics)
             #expect(!(end.log + end.metrics).contains { $0.contains(Self.password) })
@@ -73,7 +73,7 @@ struct WorkerTests {
         #expect(spans.first { $0.3 == plan.2 }?.4 == "election hold")
         let calls = spans.filter { $0.2 == wait.3 }
         #expect(calls.contains { $0.4 == "create" && $0.1 == "[]" })
-        // The first one found no parent for its node.
+        // The first one missed two parents, of which only one is created in advance.
         #expect(calls.contains { $0.4 == "create" && $0.1.contains("NoNode") })
     }
 

@@ -64,7 +64,7 @@ struct ArmedWatches: Sendable {
     ///
     /// - Returns: its path, or `rung` for the ``bell``; `nil` when the time is over.
     mutating func wait(
-        upTo limit: Duration?, on runtime: any ClientRuntime, whenRung rung: String = "/"
+        upTo limit: Duration?, on runtime: any ClientRuntime, whenRung rung: String
     ) async throws(ZooKeeperError) -> String? {
         let deadline = limit.map { runtime.now.advanced(by: $0) }
         while true {

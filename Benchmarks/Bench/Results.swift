@@ -101,6 +101,7 @@ struct Figure: Codable, Sendable {
             ("fairness", { "fairness \(String(format: "%.2f", $0)) of 1" }),
             ("unanswered", { "\(ResultText.number($0)) writes refused or unanswered" }),
             ("calm_gap_ms", { "\(ResultText.number($0)) ms in the second before the failure" }),
+            ("slowest_ms", { "\(ResultText.number($0)) ms for the slowest client" }),
             ("kept_bytes", { "\(ResultText.number($0)) B for each stay on the disk" }),
             ("memory_bytes", { "\(ResultText.number($0)) B for each in memory" }),
             ("cpu_percent", { "\(ResultText.number($0))% of a processor" }),

@@ -1,9 +1,10 @@
 // A TCP relay on loopback that holds everything back for a fixed time, in both directions. Linux only.
 //
-//     relay MICROSECONDS PORT…
+//     relay [-o] [-r BYTES_PER_SECOND] MICROSECONDS PORT…
 //
 // Listens at a free port for each PORT, prints those in one line, and ends when its standard input does.
-// The delay is the same for everything, so one queue in the order of arrival and one timer are enough.
+// It accepts at once, as a sidecar proxy does. With -o the first bytes wait a round trip longer, for TCP's handshake.
+// -r limits each direction of each connection. One queue, sorted by the time that is due, and one timer serve all.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
@@ -22,6 +23,9 @@ enum {
     descriptor_limit = 16384,
     // A side is not read while so many of its bytes are held.
     held_limit_bytes = 4 << 20,
+    // With a rate, bytes arrive in small pieces, and the sender soon feels that the link is full.
+    slow_piece_bytes = 8 << 10,
+    slow_buffer_bytes = 64 << 10,
 };
 
 // What one read has brought. Without bytes it is the end of the connection.
@@ -44,11 +48,13 @@ static struct side {
     int peer, has_ended;
     uint32_t events;
     size_t held_bytes;
+    int64_t free_nanoseconds;  // From when on the link can take more bytes of this side.
     struct queue unsent;  // Due, but the socket has not taken it yet.
 } sides[descriptor_limit];
 
 static struct queue delayed;
 static int poller;
+static int64_t delay_nanoseconds, opening_nanoseconds, bytes_per_second;
 
 static int checked(int result, const char *what) {
     if (result >= 0) return result;
@@ -73,6 +79,18 @@ static void push(struct queue *queue, struct piece *piece) {
     queue->last = piece;
 }
 
+// Behind all pieces that are due no later, so the bytes of a connection keep their order.
+static void insert(struct queue *queue, struct piece *piece) {
+    if (!queue->first || queue->last->due_nanoseconds <= piece->due_nanoseconds) {
+        push(queue, piece);
+        return;
+    }
+    struct piece **place = &queue->first;
+    while ((*place)->due_nanoseconds <= piece->due_nanoseconds) place = &(*place)->next;
+    piece->next = *place;
+    *place = piece;
+}
+
 static struct piece *pop(struct queue *queue) {
     struct piece *piece = queue->first;
     queue->first = piece->next;
@@ -90,7 +108,9 @@ static void watch(int descriptor, uint32_t events) {
 
 static void watch_side(int descriptor) {
     struct side *side = &sides[descriptor];
-    int reads = !side->has_ended && side->held_bytes < held_limit_bytes;
+    size_t on_the_way = bytes_per_second * delay_nanoseconds / 1000000000;
+    size_t limit = bytes_per_second ? on_the_way + slow_buffer_bytes : held_limit_bytes;
+    int reads = !side->has_ended && side->held_bytes < limit;
     watch(descriptor, (reads ? EPOLLIN : 0) | (side->unsent.first ? EPOLLOUT : 0));
 }
 
@@ -121,20 +141,24 @@ static void accept_one(int listener) {
         sides[both[index]] = (struct side){.connection = connections, .peer = both[1 - index]};
         watch_side(both[index]);
     }
+    sides[client].free_nanoseconds = now_nanoseconds() + opening_nanoseconds;
 }
 
-static void read_from(int descriptor, int64_t delay_nanoseconds) {
+static void read_from(int descriptor) {
     static char buffer[1 << 18];
     struct side *side = &sides[descriptor];
-    int64_t due = now_nanoseconds() + delay_nanoseconds;
-    ssize_t result = recv(descriptor, buffer, sizeof buffer, MSG_DONTWAIT);
+    int64_t now = now_nanoseconds();
+    ssize_t result = recv(descriptor, buffer, bytes_per_second ? slow_piece_bytes : sizeof buffer, MSG_DONTWAIT);
     if (result < 0 && errno == EAGAIN) return;
     size_t size = result > 0 ? result : 0;
+    if (side->free_nanoseconds < now) side->free_nanoseconds = now;
+    if (bytes_per_second) side->free_nanoseconds += size * 1000000000LL / bytes_per_second;
+    int64_t due = side->free_nanoseconds + delay_nanoseconds;
     struct piece *piece = malloc(sizeof *piece + size);
     if (!piece) checked(-1, "relay: malloc");
     *piece = (struct piece){.due_nanoseconds = due, .to = side->peer, .connection = side->connection, .size = size};
     memcpy(piece->bytes, buffer, size);
-    push(&delayed, piece);
+    insert(&delayed, piece);
     side->held_bytes += size;
     side->has_ended = size == 0;
     watch_side(descriptor);
@@ -184,10 +208,17 @@ static int listen_for(int target_port) {
 }
 
 int main(int count, char **words) {
-    if (count < 3) {
-        fputs("usage: relay MICROSECONDS PORT...\n", stderr);
+    int opens_slowly = 0, option;
+    while ((option = getopt(count, words, "or:")) == 'o' || option == 'r') {
+        if (option == 'o') opens_slowly = 1;
+        else bytes_per_second = atoll(optarg);
+    }
+    if (option != -1 || count - optind < 2 || bytes_per_second < 0) {
+        fputs("usage: relay [-o] [-r BYTES_PER_SECOND] MICROSECONDS PORT...\n", stderr);
         return 2;
     }
+    delay_nanoseconds = atoll(words[optind]) * 1000;
+    opening_nanoseconds = opens_slowly ? 2 * delay_nanoseconds : 0;
     // No descriptor lies beyond the table of sides.
     struct rlimit limit;
     checked(getrlimit(RLIMIT_NOFILE, &limit), "relay: getrlimit");
@@ -197,11 +228,11 @@ int main(int count, char **words) {
     int timer = checked(timerfd_create(CLOCK_MONOTONIC, 0), "relay: timerfd_create");
     watch(timer, EPOLLIN);
     watch(STDIN_FILENO, EPOLLIN);
-    for (int index = 2; index < count; index++) printf("%d ", listen_for(atoi(words[index])));
+    for (int index = optind + 1; index < count; index++) printf("%d ", listen_for(atoi(words[index])));
     puts("");
     fflush(stdout);
 
-    int64_t delay_nanoseconds = atoll(words[1]) * 1000, armed = 0;
+    int64_t armed = 0;
     for (;;) {
         struct epoll_event events[64];
         int ready = epoll_wait(poller, events, 64, -1);
@@ -212,7 +243,7 @@ int main(int count, char **words) {
             if (descriptor == STDIN_FILENO) return 0;
             if (side->target_port) accept_one(descriptor);
             if (side->connection && side->unsent.first) write_to(descriptor);
-            if (side->connection && side->events & EPOLLIN) read_from(descriptor, delay_nanoseconds);
+            if (side->connection && side->events & EPOLLIN) read_from(descriptor);
         }
         deliver_due();
         // Setting the timer also takes back that it has fired.

@@ -121,6 +121,7 @@ extension DataTree {
         let side = ensureSide(of: parent)
         link(slot, side)
         sides[side].childCount += 1
+        countDescendants(1, from: parent)
         if sides[side].childCount == 1, isExpiring(parent) { removeMember(parent) }
     }
 
@@ -128,7 +129,18 @@ extension DataTree {
         let side = ensureSide(of: parent)
         unlink(slot, side)
         sides[side].childCount -= 1
+        countDescendants(-1, from: parent)
         if sides[side].childCount == 0, isExpiring(parent) { addMember(parent) }
+    }
+
+    /// Cost: a step for each level. The root's number is that of the tree.
+    private mutating func countDescendants(_ change: Int32, from parent: UInt32) {
+        var slot = parent
+        while slot != Self.root {
+            let (side, next) = (nodes[slot].side, nodes[slot].parent)
+            descendants[side] &+= change
+            slot = next
+        }
     }
 
     /// Puts a node behind its siblings, so that they stand in the order in which they were created.
@@ -228,9 +240,11 @@ extension DataTree {
             side = freeSide
             freeSide = sides[side].firstChild
             sides[side] = record
+            descendants[side] = 0
         } else {
             side = UInt32(truncatingIfNeeded: sides.count)
             sides.append(record)
+            descendants.append(0)
         }
         nodes[slot].side = side
         return side

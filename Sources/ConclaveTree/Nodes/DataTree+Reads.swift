@@ -114,13 +114,15 @@ extension DataTree {
         return side == NodeRecord.none ? NodeRecord.none : sides[side].firstChild
     }
 
-    /// How many nodes are below a node. Cost: as many steps, but none for the root.
+    /// How many nodes are below a node.
     package func descendantCount(of node: NodeIndex) -> Int {
         guard node.rawValue != Self.root else { return nodeCount - 1 }
-        var count = -1
-        forEachNode(from: node.rawValue) { _ in count += 1 }
-        return count
+        let side = nodes[node.rawValue].side
+        return side == NodeRecord.none ? 0 : Int(descendants[side])
     }
+
+    /// How many nodes a session owns.
+    package func ephemeralCount(of session: SessionID) -> Int { owners.members(ofSession: session).count }
 
     /// Visits a node and everything below it, parents first.
     func forEachNode(from top: UInt32, _ visit: (UInt32) -> Void) {

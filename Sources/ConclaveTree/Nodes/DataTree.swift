@@ -33,6 +33,8 @@ package struct DataTree: Sendable {
 
     var nodes = ChunkedArray<NodeRecord>()
     var sides = ChunkedArray<SideRecord>()
+    /// For each side record: how many nodes are below its node. In the record it would take twice the room.
+    var descendants = ChunkedArray<Int32>()
     var freeNode = NodeRecord.none
     var freeSide = NodeRecord.none
     var table = PathTable()
@@ -64,7 +66,8 @@ package struct DataTree: Sendable {
 
     /// What nodes, names, data and the path table take, without access control lists, sessions and watches.
     package var allocatedBytes: Int {
-        nodes.count * MemoryLayout<NodeRecord>.stride + sides.count * MemoryLayout<SideRecord>.stride
+        nodes.count * MemoryLayout<NodeRecord>.stride + sides.count
+            * (MemoryLayout<SideRecord>.stride + MemoryLayout<Int32>.stride)
             + table.allocatedBytes + blocks.allocatedBytes
     }
 

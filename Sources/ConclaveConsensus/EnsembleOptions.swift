@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// The rules and limits of a server's part in an ensemble, as plain values.
 package struct EnsembleOptions: Sendable {
@@ -30,6 +31,12 @@ package struct EnsembleOptions: Sendable {
     package var beatMilliseconds: Int64 {
         leaderTimeoutMilliseconds > 0 ? max(1, leaderTimeoutMilliseconds / Int64(Self.beatsPerTimeout)) : 0
     }
+
+    /// What this server tells the others of itself. Without it, it sends no pulses and answers none, like one of the reference.
+    package var settings: MemberSettings?
+
+    /// What may be on its way between a leader and its learners in any case; see ``SendWindow``. Less than a second at 5 Mbit/s.
+    package var sendWindowBytes = 512 << 10
 
     // MARK: Catching up
 

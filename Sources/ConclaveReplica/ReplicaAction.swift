@@ -12,8 +12,10 @@ package enum ReplicaEvent: Sendable {
 
     /// Another server has connected.
     case accepted(LinkID, PeerPort)
-    /// What became of ``LinkAction/dial(_:_:_:)``; `nil` if nobody answered.
-    case dialled(PeerPort, ServerID, LinkID?)
+    /// A ``LinkAction/dial(_:_:_:)`` has led to a connection.
+    case dialled(PeerPort, ServerID, LinkID)
+    /// It has not; the reason is for the operator.
+    case dialFailed(PeerPort, ServerID, reason: String)
     /// The connection has ended, whoever ended it.
     case closed(LinkID, PeerPort)
     /// Everything that was sent on the connection has left.

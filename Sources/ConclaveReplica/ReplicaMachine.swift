@@ -64,6 +64,10 @@ package struct ReplicaMachine: Sendable {
     var leader: LeaderMachine?
     var learner: LearnerMachine?
     var learnerLink: LinkID?
+    /// Whom the learner has dialled last.
+    var master: ServerID?
+    /// While this server learns from one of Conclave's leaders, which make a transaction of every write.
+    var forwards: ForwardQueue?
     /// Serves observers while this server follows.
     var relay: LeaderMachine?
     /// At an observer: how many servers it has tried to follow since it last did.
@@ -74,10 +78,7 @@ package struct ReplicaMachine: Sendable {
     var pausedLink: LinkID?
     /// What was ordered to be logged.
     package internal(set) var disk = DiskBacklog()
-    /// This server votes for others only, because its disk is slow.
-    var standsAside = false
-    /// It does so until then in any case, because it has failed as a leader.
-    var asideUntil = Instant.start
+    var candidacy: Candidacy
     /// The end of the lease that it has given to a leader. Until then it takes no other role.
     var boundUntil: Instant
     /// Connections to the quorum port that came before this server knew that it leads, with what they sent.
@@ -140,6 +141,8 @@ package struct ReplicaMachine: Sendable {
 
     /// The end of a session is one step, however many nodes it owns. If leaders lost their office over it, none would finish it.
     static let ephemeralsPerBeat = 10_000
+    /// A container's CPU limit or a busy machine holds a process up for about this long.
+    private static let shortestTimeoutMilliseconds: Int64 = 200
     static let earlyLinkLimit = 64
     static let earlyByteLimit = 64 << 10
 
@@ -156,6 +159,7 @@ package struct ReplicaMachine: Sendable {
         hasDatabase: Bool = true, history: [Proposal], now: Instant
     ) {
         self.rules = rules
+        candidacy = Candidacy(options)
         self.now = now
         transactionsToReplay = replayed
         bytesToLoad = server.snapshotBytes
@@ -204,9 +208,11 @@ package struct ReplicaMachine: Sendable {
         case .tick: tick()
         case .stop: stop()
         case .accepted(let link, let port): accepted(link, port)
-        case .dialled(.election, let server, let link?): elector.dialled(link, to: server, now: now)
-        case .dialled(.election, let server, nil): elector.dialFailed(server, now: now)
-        case .dialled(_, _, let link): leaderDialled(link)
+        case .dialled(.election, let server, let link): elector.dialled(link, to: server, now: now)
+        case .dialFailed(.election, let server, let reason): elector.dialFailed(server, reason: reason, now: now)
+        case .dialled(_, let server, let link): dialled(master: server, link)
+        case .dialFailed(_, let server, let reason):
+            if server == master { learner?.connectFailed(reason: reason, now: now) }
         case .closed(let link, .election): elector.closed(link, now: now)
         case .closed(let link, _): closed(link)
         case .drained(_, .election): break
@@ -242,6 +248,10 @@ package struct ReplicaMachine: Sendable {
         notePurge()
         guard phase != .alone else { return actions.append(.roleChanged(.standalone)) }
         server.stopServing(at: moment)
+        if (1..<Self.shortestTimeoutMilliseconds).contains(options.leaderTimeoutMilliseconds) {
+            let timeout = options.leaderTimeoutMilliseconds
+            note(.warning, "conclave.leaderTimeout is \(timeout) ms: any pause that long causes an election")
+        }
         beginLooking()
     }
 
@@ -255,27 +265,50 @@ package struct ReplicaMachine: Sendable {
 
     private mutating func tick() {
         server.tick(at: moment)
-        let extraBeats = server.tree.ephemeralCount / Self.ephemeralsPerBeat
+        // One step in any case: reads must not keep commits from getting on.
+        commitMore()
         if now >= elector.nextDeadline { elector.tick(now: now) }
-        if let deadline = leader?.nextDeadline, now >= deadline { leader?.tick(now: now, extraBeats: extraBeats) }
-        if let deadline = learner?.nextDeadline, now >= deadline { learner?.tick(now: now, extraBeats: extraBeats) }
+        let extra = extraBeats
+        if let deadline = leader?.nextDeadline, now >= deadline { leader?.tick(now: now, extraBeats: extra) }
+        if let deadline = learner?.nextDeadline, now >= deadline { learner?.tick(now: now, extraBeats: extra) }
         if let deadline = relay?.nextDeadline, now >= deadline { relay?.tick(now: now) }
         if let readOnlyAt, now >= readOnlyAt { serveReadOnly() }
         judgeDisk()
+        judgeCandidacy()
         tickHealing()
         tickLineage()
         notePurge()
     }
 
+    /// How many heartbeats more than usual may stay away: time-outs follow the link and the work.
+    private var extraBeats: Int {
+        let distance =
+            learner.map { elector.monitor.roundTripMilliseconds(to: $0.leader) } ?? elector.roundTripMilliseconds
+        let beat = max(1, options.beatMilliseconds)
+        return server.tree.ephemeralCount / Self.ephemeralsPerBeat + Int((distance + beat / 2) / beat)
+            + candidacy.extraBeats
+    }
+
+    /// Has the leader or the learner take its next ``CommitStep``.
+    private mutating func commitMore() {
+        leader?.commitMore(now: now)
+        learner?.takeMore(now: now)
+    }
+
+    /// As long as the clients of this moment allow.
+    var commitStep: CommitStep {
+        server.budget.isLimited ? CommitStep(connections: server.statistics.connections) : .unlimited
+    }
+
     package var nextDeadline: Instant {
         var deadline = min(server.nextDeadline, elector.nextDeadline, diskDeadline, snapshotDeadline, healingDeadline)
-        deadline = min(deadline, lineageDeadline)
+        deadline = min(deadline, lineageDeadline, candidacyDeadline)
         if let leader { deadline = min(deadline, leader.nextDeadline) }
         if let learner { deadline = min(deadline, learner.nextDeadline) }
         if let relay { deadline = min(deadline, relay.nextDeadline) }
         if let readOnlyAt { deadline = min(deadline, readOnlyAt) }
         if decision != nil, now < boundUntil { deadline = min(deadline, boundUntil) }
-        if standsAside, now < asideUntil { deadline = min(deadline, asideUntil) }
+        if candidacy.standsAside, now < candidacy.asideUntil { deadline = min(deadline, candidacy.asideUntil) }
         if rules.purgeMilliseconds > 0, !isStopping { deadline = min(deadline, nextPurge) }
         return deadline
     }
@@ -316,8 +349,13 @@ package struct ReplicaMachine: Sendable {
             applyCommitted()
             begin(decided.state, decided.leader)
             moved = true
-        } else if phase == .looking, storage.isIdle, standsAside, decision == nil, now >= asideUntil {
+        } else if phase == .looking, storage.isIdle, candidacy.standsAside, decision == nil, now >= candidacy.asideUntil
+        {
             look()
+            moved = true
+        }
+        if !moved, leader?.hasMoreToCommit == true || learner?.hasMoreToTake == true, !server.budget.isSpent {
+            commitMore()
             moved = true
         }
         return makeSnapshot() || end() || moved
@@ -351,7 +389,8 @@ package struct ReplicaMachine: Sendable {
         behindChange = []
         sessionAnswers = RingBuffer()
         if designated != options.myID { closeEarlyLinks() }
-        learnerLink = nil
+        candidacy.ended(unreached: learner?.hasNotReachedLeader == true ? leaderID : nil, now: now)
+        (learnerLink, master, forwards) = (nil, nil, nil)
         leader = nil
         lostLeader = learner == nil ? nil : leaderID
         learner = nil
@@ -389,7 +428,8 @@ package struct ReplicaMachine: Sendable {
         phase = .looking
         designated = nil
         waitForReadOnly()
-        standsAside = isDiskSlow() || now < asideUntil
+        let standsAside = isDiskSlow || now < candidacy.asideUntil
+        candidacy.standsAside = standsAside
         elector.start(
             zxid: lastLogged, currentEpoch: currentEpoch, lostLeader: lostLeader, standsAside: standsAside, now: now)
         lostLeader = nil

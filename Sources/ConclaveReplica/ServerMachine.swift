@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveTree
 import ConclaveWire
@@ -53,6 +54,9 @@ package struct ServerMachine: Sendable {
     var notifications = WatchNotifications()
     var nextContainerCheck: Instant
     var throttle: ConnectionThrottle
+    package internal(set) var budget: TurnBudget
+    /// Of a server that stands alone: what is on its disk and has to wait for the next turn to be applied.
+    var uncommitted: Zxid?
     /// When the next request that is too long may be named in the log.
     var nextOversizeNote = Instant.start
     var accessNotes = AccessNotes()
@@ -75,6 +79,7 @@ package struct ServerMachine: Sendable {
         (now, wall) = (moment.now, moment.wall)
         servedFrom = tree.lastProcessed
         childLists = ChildListCache(limitBytes: options.childListCacheBytes)
+        budget = TurnBudget(nanoseconds: options.turnNanoseconds)
         watches = WatchTable(budget: options.watchBudget)
         expiry = SessionExpiry(tickMilliseconds: options.tickMilliseconds)
         local = LocalSessions(tickMilliseconds: options.tickMilliseconds)
@@ -137,6 +142,7 @@ package struct ServerMachine: Sendable {
     /// Time has passed. To be called at least at ``nextDeadline``; more often does no harm.
     package mutating func tick(at moment: Moment) {
         advance(to: moment)
+        beginTurn()
         if role.isPreparing { endSessions() }
         if let end = expectsLeaderUntil, end <= now { receiveWaitingClients() }
         // Also when nobody is left: who has gone is still filed.
@@ -177,6 +183,7 @@ package struct ServerMachine: Sendable {
 
     /// When ``tick(at:)`` has something to do next.
     package var nextDeadline: Instant {
+        if budget.needsTurn { return now }
         var deadline = expectsLeaderUntil ?? .distantFuture
         if role.isPreparing { deadline = min(deadline, nextContainerCheck, expiry.nextDeadline ?? .distantFuture) }
         // Nobody can reach a server that does not serve, so nobody's time runs.
@@ -195,6 +202,15 @@ package struct ServerMachine: Sendable {
         guard !proposals.isEmpty else { return [] }
         defer { proposals.removeAll(keepingCapacity: true) }
         return proposals
+    }
+
+    /// The same, as far as they fit into a window.
+    mutating func takeProposals(within window: inout SendWindow, now: Instant) -> [Proposal] {
+        var count = 0
+        while count < proposals.count, window.admits(proposals[count].body.count, now: now) { count += 1 }
+        guard count < proposals.count else { return takeProposals() }
+        defer { proposals.removeFirst(count) }
+        return Array(proposals[..<count])
     }
 
     var hasProposals: Bool { !proposals.isEmpty }

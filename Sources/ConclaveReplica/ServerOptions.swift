@@ -19,6 +19,8 @@ package struct ServerOptions: Sendable {
     package var longestWaitMilliseconds: Int64 = 0
     /// Whether a connection ends whose request has waited longer for that than its session may be silent.
     package var dropsLateRequests = false
+    /// See ``TurnBudget``; `nil` for none, for a driver that has no turns.
+    package var turnNanoseconds: Int?
     package var connectionThrottle = ThrottleOptions()
     package var sessionLimit = Limits.sessions.value
     package var watchBudget = WatchTable.Budget()

@@ -55,6 +55,9 @@ package struct SessionMachine: Sendable {
     var link: UInt32 = 0
     /// Addresses of the present host that have not been tried, as positions in the driver's list.
     var addresses: [Int] = []
+    /// How long that list is, and the position of the present connection's address.
+    var addressCount = 0
+    var address = 0
 
     // The session.
     package internal(set) var identity: SessionIdentity
@@ -88,6 +91,9 @@ package struct SessionMachine: Sendable {
     var lossReason = ""
     var isReadOnly = false
     var probe = ReadOnlyProbe()
+    var hangs = HangDetector()
+    /// Whether a server has answered a request or a ping of this session.
+    var hasBeenAnswered = false
     var login: PendingLogin?
 
     // Requests.

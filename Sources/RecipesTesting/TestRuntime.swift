@@ -91,6 +91,10 @@ final class TestRuntime: ClientRuntime {
         system.disconnect(link)
     }
 
+    func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
+        if !isCutOff { system.check(id, host, for: driver) }
+    }
+
     // MARK: As the system's
 
     var executor: (any TaskExecutor)? { system.executor }

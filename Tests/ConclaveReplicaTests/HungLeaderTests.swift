@@ -106,6 +106,25 @@ struct HungLeaderTests {
         #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 2 })
     }
 
+    @Test("Bursts that starve whoever leads change the leader once")
+    func bursts() throws {
+        var (ring, _, _) = try ReplicaRing.beating()
+        for _ in 0..<5 {
+            starve([try #require(ring.leader)], [220, 220, 220, 220], &ring)
+            ring.advance(milliseconds: 5_000)
+        }
+        #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 2 })
+    }
+
+    @Test("An idle leader answers a ping without waiting for its next heartbeat")
+    func idlePing() throws {
+        var (ring, leader, _) = try ReplicaRing.beating()
+        let (client, _) = try ring.greet(leader, .new())
+        ring.advance(milliseconds: 30)
+        ring.send(.ping, xid: ReservedXid.ping, on: client, at: leader)
+        #expect(try ring.reply(client)?.xid == ReservedXid.ping)
+    }
+
     @Test("A leader that the others need stays although its last follower is silent")
     func needed() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()

@@ -29,6 +29,12 @@ struct ReplicaRing {
     private var received: [ConnectionID: FrameDecoder] = [:]
     /// Nothing that servers say to elect somebody arrives.
     var isElectionSilent = false
+    /// Dials that lead nowhere, and are not answered either.
+    var isSwallowed: (_ from: ServerID, _ to: ServerID, PeerPort) -> Bool = { _, _, _ in false }
+    /// Dials that fail.
+    var isRefused: (_ from: ServerID, _ to: ServerID, PeerPort) -> Bool = { _, _, _ in false }
+    /// A server falls silent when it is about to send its quorum port's packet with that number.
+    var hangsAtPacket: (server: ServerID, count: Int)?
     /// For how many milliseconds each server has waited for a processor.
     var processorWaits: [ServerID: Int64] = [:]
     /// Servers that nothing reaches, and those that reach nobody; their connections stay open. What was sent waits.
@@ -71,6 +77,7 @@ struct ReplicaRing {
             serverOptions.tickMilliseconds = tick
             serverOptions.serverID = UInt8(member.id.rawValue)
             configure(&serverOptions)
+            if options.leaderTimeoutMilliseconds > 0 { options.settings = MemberSettings(options, serverOptions) }
             var storage = StorageOptions()
             storage.snapshotEvery = snapshotEvery
             storage.autoCreate = !blank.contains(member.id)
@@ -278,6 +285,13 @@ struct ReplicaRing {
     }
 
     private mutating func perform(_ action: LinkAction, of id: ServerID) {
+        if let (server, count) = hangsAtPacket, server == id, case .send(let link, _) = action,
+            links[link]?.port == .quorum
+        {
+            hangsAtPacket = count > 1 ? (server, count - 1) : nil
+            if count == 1 { silence(id) }
+        }
+        if case .dial(let port, let other, _) = action, isSwallowed(id, other, port) { return }
         if let other = receiver(of: action, from: id), mute.contains(id) || deaf.contains(other) {
             return delayed.append((action, id))
         }
@@ -286,7 +300,8 @@ struct ReplicaRing {
         case .dial(let port, let other, _):
             let link = open(id, other, port)
             if let link { nodes[Self.index(other)].handle(.accepted(link, port), at: moment) }
-            nodes[index].handle(.dialled(port, other, link), at: moment)
+            nodes[index].handle(
+                link.map { .dialled(port, other, $0) } ?? .dialFailed(port, other, reason: "refused"), at: moment)
         case .send(let link, let bytes), .sendLater(let link, let bytes), .stream(let link, let bytes):
             guard let port = links[link]?.port, let other = other(link, than: id),
                 port != .election || !isElectionSilent
@@ -327,7 +342,7 @@ struct ReplicaRing {
     }
 
     private mutating func open(_ id: ServerID, _ other: ServerID, _ port: PeerPort) -> LinkID? {
-        guard !cut.contains(id), !cut.contains(other) else { return nil }
+        guard !cut.contains(id), !cut.contains(other), !isRefused(id, other, port) else { return nil }
         serial += 1
         let link = LinkID(rawValue: serial)
         links[link] = Link(ends: [id, other], port: port)

@@ -15,7 +15,8 @@ struct PeerDialTests {
         let loop = try EventLoop(name: "dial")
         let found = await withCheckedContinuation { waiter in
             loop.submit {
-                PeerDial(loop: loop, timeoutMilliseconds: 60_000, isAllowed: { isAllowed($0.port) }) { found in
+                PeerDial(loop: loop, timeoutMilliseconds: 60_000, isAllowed: { isAllowed($0.port) }) { outcome in
+                    let found = try? outcome.get()
                     found?.socket.close()
                     waiter.resume(returning: found?.address.port)
                 }.start(ports.map { ("127.0.0.1", Int($0)) })

@@ -197,6 +197,7 @@ final class PeerSocket {
         while true {
             while let range = try frames.nextFrame() {
                 var reader = ByteReader(frames.buffer, in: range)
+                guard (try? PeerPulse(frames.buffer, in: range)) == nil else { continue }
                 let notification = try ElectionNotification(from: &reader)
                 if fits(notification) { return notification }
             }

@@ -69,7 +69,7 @@ import Testing
         talk.start()
         talk.openConnection()
         talk.pass(2_999)
-        #expect(talk.actions().isEmpty)
+        #expect(talk.actions() == [.check(id: 0, nil)])
         talk.pass(1)
         let actions = talk.actions()
         #expect(actions.first == .disconnect(link: 1))

@@ -81,7 +81,7 @@ struct SecureServerTests {
                 loop.submit {
                     _ = Prober(
                         loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", tls: source
-                    ) { answers.put($0) }
+                    ) { if case .answered(let hasQuorum) = $0 { answers.put(hasQuorum) } else { answers.put(false) } }
                 }
                 if await answers.next() { return }
             }

@@ -121,6 +121,11 @@ struct Arguments {
         if hasOperator, let other = arguments.first(where: { $0.hasPrefix("--") && !ofOperator.contains($0) }) {
             throw Mistake(message: "--operator does not go with \(other)")
         }
+        if profiles.contains(.physics),
+            recipes != nil || triesLimits || resizes || damagesDisks || servers ?? observers != nil
+        {
+            throw Mistake(message: "the profile physics chooses its servers and clients itself")
+        }
         if resizes, servers != nil || observers != nil { throw Mistake(message: "--resize chooses the servers itself") }
         if checksSpecification, resizes || damagesDisks {
             throw Mistake(message: "the specification knows neither changes of the ensemble nor damaged disks")
@@ -192,7 +197,7 @@ struct Arguments {
         // A bug is looked for where it can be made.
         let possible = recipes.filter { bug?.families.contains($0) ?? true }
         let families = possible.isEmpty ? recipes : possible
-        let options = options()
+        let options = options(profile)
         if isServices { return .services(profile, families: families, planted: bug, options: options) }
         return RecipeSweep(
             profile, servers: checked(.init()), clients: .init(families: families, planted: bug)
@@ -207,7 +212,7 @@ struct Arguments {
         let triesLimits = triesLimits || bug == .takesShorterPackets
         return ClusterSweep(
             profile, servers: checked(.init(planted: bug, triesLimits: triesLimits)),
-            clients: .init(planted: bug, triesLimits: triesLimits), options: options())
+            clients: .init(planted: bug, triesLimits: triesLimits), options: options(profile))
     }
 
     private func checked(_ setup: ReplicaServer.Setup) -> ReplicaServer.Setup {
@@ -216,12 +221,13 @@ struct Arguments {
         return setup
     }
 
-    private func options() -> @Sendable (UInt64) -> SimulationOptions {
+    private func options(_ profile: FaultProfile) -> @Sendable (UInt64) -> SimulationOptions {
         let (servers, observers, hasJudges) = (servers, observers, hasJudges)
         // That bug shows only there.
         let (resizes, damagesDisks) = (resizes, damagesDisks || planted == PlantedBug.votesWithEmptyDisk.rawValue)
         return { [isServices] seed in
             var options: SimulationOptions = isServices ? .ofService(seed: seed) : .drawn(seed: seed)
+            if profile == .physics { options = .withPhysics(seed: seed) }
             options.hasJudges = hasJudges
             options.damagesDisks = damagesDisks
             if resizes { options.resize() }
@@ -267,8 +273,10 @@ struct Arguments {
 
           --seeds N        how many seeds of every profile (100; with --planted at most 400)
           --first S        the first one (1)
-          --profile NAMES  only these kinds of faults: \(FaultProfile.all.map(\.name).joined(separator: ",")),leaders
-                           all: those but leaders; faults: all but none
+          --profile NAMES  only these kinds of faults: \(FaultProfile.all.map(\.name).joined(separator: ",")),leaders,physics
+                           all: those but leaders and physics; faults: all but none
+                           physics: default settings, distance, slow links, proxies and work that takes time; no
+                           needless election is allowed
           --servers N      voters, instead of what the seed says
           --observers K    observers, instead of what the seed says
           --jobs N         clusters at a time (as many as there are processors)

@@ -59,6 +59,7 @@ struct PlantedTable {
             arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.leaders]
         }
+        if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
         let runs = arguments.profiles.map { arguments.runner($0) }
         var row = Row(index: index, bug: bug)
         let start = ContinuousClock.now

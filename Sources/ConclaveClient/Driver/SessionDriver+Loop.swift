@@ -73,7 +73,7 @@ extension SessionDriver {
                 case .connected, .reconnected, .readOnly: state.endOutage()
                 }
                 side.states += state.observersInOrder.map { ($0, SessionState(status)) }
-            case .resolve, .connect, .disconnect, .holdLapsed, .probe, .kerberos: break
+            case .resolve, .connect, .disconnect, .holdLapsed, .probe, .check, .kerberos: break
             }
         }
         if case .connecting = state.machine.status, state.machine.hasTriedAllHosts {
@@ -135,6 +135,7 @@ extension SessionDriver {
             state.withLock { $0.closed(link) }
         case .holdLapsed: endHolds(.lapsed)
         case .probe(let host): runtime.probe(host, for: self)
+        case .check(let id, let host): runtime.check(id, host, for: self)
         case .kerberos(let link, let host, let token):
             kerberos?.step(token, link: link, host: host) { step in
                 self.runtime.submit { self.handle { $0.stepped(link, step, now: self.runtime.turn) } }
@@ -166,6 +167,8 @@ extension SessionDriver {
     package func probed(_ host: HostAddress, hasQuorum: Bool) {
         handle { $0.probed(host, hasQuorum: hasQuorum, now: self.runtime.turn) }
     }
+
+    package func checked(_ id: UInt32) { handle { $0.checked(id, now: self.runtime.turn) } }
 
     // MARK: Time
 

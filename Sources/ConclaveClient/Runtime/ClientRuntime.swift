@@ -37,6 +37,8 @@ package protocol ClientRuntime: AnyObject, Sendable {
     func disconnect(_ link: UInt32)
     /// Asks a host whether it has a quorum; ``SessionDriver/probed(_:hasQuorum:)`` follows.
     func probe(_ host: HostAddress, for driver: SessionDriver)
+    /// See ``SessionAction/check(id:_:)``; ``SessionDriver/checked(_:)`` follows if there is an answer.
+    func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver)
     /// Has ``SessionDriver/becameWritable()`` called when the connection takes bytes again.
     func awaitWritable()
     /// Has ``SessionDriver/timerFired()`` called at a moment, or earlier if an earlier call has asked for that.

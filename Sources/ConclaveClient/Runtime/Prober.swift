@@ -3,23 +3,34 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Asks one server with the word `isro` whether it has a quorum, on the loop.
+/// Asks one server with the word `isro` whether it has a quorum, on the loop. One that does not allow the word answers, too.
 final class Prober: ConnectionDelegate {
+    enum Outcome {
+        /// No connection, or no answer in time.
+        case silent
+        /// The connection was accepted, and closed without a word.
+        case closed
+        case answered(hasQuorum: Bool)
+    }
+
     private let loop: EventLoop
     private var dial: Dial?
     private var connection: Connection?
     private var timer: TimerToken?
     private var answer: [UInt8] = []
-    private var completion: ((Bool) -> Void)?
-
-    private static let timeoutMilliseconds: Int64 = 1_000
+    private var completion: ((Outcome) -> Void)?
+    private var isClosed = false
+    private let timeoutMilliseconds: Int64
 
     /// `completion` is called once, on the loop, never from within the initialiser, unless the prober is cancelled.
-    init(loop: EventLoop, address: SocketAddress, host: String, tls: TLSSource?, _ completion: @escaping (Bool) -> Void)
-    {
+    init(
+        loop: EventLoop, address: SocketAddress, host: String, tls: TLSSource?, timeoutMilliseconds: Int64 = 1_000,
+        _ completion: @escaping (Outcome) -> Void
+    ) {
         self.loop = loop
+        self.timeoutMilliseconds = timeoutMilliseconds
         self.completion = completion
-        dial = Dial(on: loop, to: address, host: host, tls: tls, timeoutMilliseconds: Self.timeoutMilliseconds) {
+        dial = Dial(on: loop, to: address, host: host, tls: tls, timeoutMilliseconds: timeoutMilliseconds) {
             if case .open(let socket, let engine) = $0 { self.ask(socket, engine) } else { self.finish() }
         }
     }
@@ -36,7 +47,7 @@ final class Prober: ConnectionDelegate {
             return finish()
         }
         connection?.send(Array("isro".utf8))
-        timer = loop.schedule(at: loop.now.advanced(byMilliseconds: Self.timeoutMilliseconds)) { self.finish() }
+        timer = loop.schedule(at: loop.now.advanced(byMilliseconds: timeoutMilliseconds)) { self.finish() }
     }
 
     func connection(_ connection: Connection, received bytes: Span<UInt8>) {
@@ -44,7 +55,10 @@ final class Prober: ConnectionDelegate {
         if answer.count >= 2 { finish() }
     }
 
-    func connection(_ connection: Connection, closed reason: CloseReason) { finish() }
+    func connection(_ connection: Connection, closed reason: CloseReason) {
+        isClosed = true
+        finish()
+    }
 
     private func finish() {
         dial?.cancel()
@@ -52,6 +66,6 @@ final class Prober: ConnectionDelegate {
         if let timer { loop.cancel(timer) }
         let completion = completion
         (dial, connection, timer, self.completion) = (nil, nil, nil, nil)
-        completion?(answer == Array("rw".utf8))
+        completion?(answer.isEmpty ? isClosed ? .closed : .silent : .answered(hasQuorum: answer == Array("rw".utf8)))
     }
 }

@@ -15,7 +15,12 @@ package final class SystemRuntime: ClientRuntime {
         var host = ""
         var connector: (link: UInt32, connector: Dial)?
         var link: SocketLink?
+        /// Of the last connection.
+        var present: (address: SocketAddress, host: String)?
         var prober: Prober?
+        /// Checks that are under way, by a number of their own; `nil` once the session is over.
+        var checks: [Int: Prober]? = [:]
+        var checkCount = 0
         var timer: TimerToken?
         var timerAt = Instant.distantFuture
     }
@@ -85,6 +90,7 @@ package final class SystemRuntime: ClientRuntime {
             }
         }
         lines.connector = (link, connector)
+        lines.present = (lines.addresses[address], lines.host)
     }
 
     private func open(_ number: UInt32, _ socket: SharedSocket, for driver: SessionDriver) {
@@ -117,12 +123,48 @@ package final class SystemRuntime: ClientRuntime {
                 }
                 self.lines.prober?.cancel()
                 self.lines.prober = Prober(loop: self.loop, address: address, host: host.host, tls: driver.tls) {
-                    hasQuorum in
+                    outcome in
                     self.lines.prober = nil
+                    guard case .answered(let hasQuorum) = outcome else { return driver.probed(host, hasQuorum: false) }
                     driver.probed(host, hasQuorum: hasQuorum)
                 }
             }
         }
+    }
+
+    package func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
+        guard let (present, name) = lines.present else { return }
+        guard let host else { return check(id, present, name, countsClose: true, for: driver) }
+        Resolver.resolveAside(host: host.host, port: host.port) { result in
+            // A name that leads nowhere is a server that does not answer.
+            let others = ((try? result.get()) ?? []).filter { $0 != present }.prefix(Self.checkedAddresses)
+            self.loop.submit {
+                for address in others { self.check(id, address, host.host, countsClose: false, for: driver) }
+            }
+        }
+    }
+
+    private static let checkedAddresses = 4
+
+    /// - Parameter countsClose: a proxy closes for a server that is gone, and a server that runs when it has too many connections.
+    private func check(
+        _ id: UInt32, _ address: SocketAddress, _ host: String, countsClose: Bool, for driver: SessionDriver
+    ) {
+        guard lines.checks != nil else { return }
+        lines.checkCount += 1
+        let number = lines.checkCount
+        let prober = Prober(
+            loop: loop, address: address, host: host, tls: driver.tls,
+            timeoutMilliseconds: SessionMachine.checkMilliseconds
+        ) { [self] outcome in
+            lines.checks?[number] = nil
+            switch outcome {
+            case .silent: break
+            case .closed: if countsClose { driver.checked(id) }
+            case .answered: driver.checked(id)
+            }
+        }
+        lines.checks?[number] = prober
     }
 
     package func awaitWritable() {
@@ -146,5 +188,6 @@ package final class SystemRuntime: ClientRuntime {
         lines.timer = nil
         lines.prober?.cancel()
         lines.prober = nil
+        for check in (lines.checks.take() ?? [:]).values { check.cancel() }
     }
 }

@@ -23,6 +23,7 @@ extension ElectionLinks {
         halfOpen.remove(at: place)
         guard let index = introduced(received.handshake, on: link, now: now) else { return }
         keep(link, for: index, now: now)
+        heard(index, now: now)
         guard let place = openIndex(of: link) else { return }
         open[place].decoder.append(rest.span)
         takeMessages(of: link, now: now)
@@ -51,15 +52,21 @@ extension ElectionLinks {
         // A knock: the other one has no connection, whatever this side believes.
         actions.append(.close(link))
         if let old = peers[index].link {
-            guard now.milliseconds(since: peers[index].linkedAt) >= Self.replaceableAfterMilliseconds else {
-                return nil
-            }
+            guard isReplaceable(peers[index], now: now) else { return nil }
             drop(old)
             lost(index, now: now)
         }
         peers[index].retryMilliseconds = Self.firstRetryMilliseconds
         dial(index)
         return nil
+    }
+
+    /// Whether a knock was made after the peer had got the present connection. Earlier ones are on their way for less than twice the
+    /// time that its first word took.
+    private func isReplaceable(_ peer: Peer, now: Instant) -> Bool {
+        let underWay = peer.firstHeardAt.map { 2 * $0.milliseconds(since: peer.linkedAt) } ?? Self.firstWordMilliseconds
+        let age = now.milliseconds(since: peer.linkedAt)
+        return age >= min(Self.replaceableAfterMilliseconds + underWay, Self.firstWordMilliseconds)
     }
 
     /// Hands out the messages that are complete.
@@ -70,10 +77,13 @@ extension ElectionLinks {
         do {
             while isSound, let range = try open[place].decoder.nextFrame() {
                 isSound = !range.isEmpty
+                if isSound, let index = index(of: server) { heard(index, now: now) }
                 var reader = ByteReader(open[place].decoder.buffer, in: range)
                 // What cannot be read counts for nothing; the messages behind it may be good.
                 if let notification = try? ElectionNotification(from: &reader) {
                     actions.append(.message(notification, from: server))
+                } else if let pulse = try? PeerPulse(open[place].decoder.buffer, in: range) {
+                    received(pulse, from: server, on: link, now: now)
                 } else if isDialled(server), let message = try? RepairMessage(open[place].decoder.buffer, in: range) {
                     actions.append(.repair(message, from: server))
                 }
@@ -109,13 +119,18 @@ extension ElectionLinks {
         if let old = peers[index].link { drop(old) }
         peers[index].link = link
         peers[index].linkedAt = now
-        peers[index].retryMilliseconds = Self.firstRetryMilliseconds
+        peers[index].firstHeardAt = nil
         peers[index].dialAt = .distantFuture
         let entry = Open(
             link: link, server: peers[index].id,
             decoder: FrameDecoder(maximumBytes: ElectionNotification.maximumBytes))
         open.insert(entry, at: open.firstIndex { $0.link > link } ?? open.count)
-        report(index, isReachable: true)
+        if peers[index].shortLinks < 2 { report(index, isReachable: true) }
+        if peers[index].shortLinks >= 2 || complaints.concern(peers[index].id) {
+            peers[index].trustedAt = now.advanced(byMilliseconds: Self.soundAfterMilliseconds)
+        }
+        monitor.lost(peers[index].id)
+        ask(peers[index].id, now: now)
         // What went out on the old connection last may have been lost with it.
         if let message = peers[index].waiting ?? peers[index].last {
             (peers[index].last, peers[index].waiting) = (message, nil)
@@ -133,7 +148,16 @@ extension ElectionLinks {
         peers[index].link = nil
         report(index, isReachable: false)
         let server = peers[index].id
+        peers[index].trustedAt = .distantFuture
+        monitor.lost(server)
         guard isDialled(server) else { return }
+        let wasSound = now.milliseconds(since: peers[index].linkedAt) >= Self.soundAfterMilliseconds
+        peers[index].shortLinks = wasSound ? 0 : min(peers[index].shortLinks + 1, 2)
+        guard peers[index].shortLinks < 2 else {
+            complain(of: index, "connections are accepted and then closed", now: now)
+            return retryLater(index, atLeast: server < options.myID ? 0 : Self.knockDelayMilliseconds, now: now)
+        }
+        peers[index].retryMilliseconds = Self.firstRetryMilliseconds
         // A side that dials tries at once; the other gives it time to.
         let delay = server < options.myID ? 0 : Self.knockDelayMilliseconds
         peers[index].dialAt = now.advanced(byMilliseconds: delay)
@@ -151,7 +175,7 @@ extension ElectionLinks {
     }
 
     /// What the configuration says, then what the server says itself.
-    private func addresses(of peer: Peer) -> [PeerAddress] {
+    func addresses(of peer: Peer) -> [PeerAddress] {
         var addresses: [PeerAddress] = []
         let member = configuration.member(peer.id) ?? pending?.member(peer.id)
         for address in member?.addresses ?? [] {
@@ -195,9 +219,9 @@ extension ElectionLinks {
         return insert(Peer(id: server))
     }
 
-    private func isStranger(_ peer: Peer) -> Bool {
-        configuration.member(peer.id) == nil && pending?.member(peer.id) == nil
-    }
+    private func isStranger(_ peer: Peer) -> Bool { !isListed(peer.id) }
+
+    func isListed(_ server: ServerID) -> Bool { configuration.member(server) != nil || pending?.member(server) != nil }
 
     /// The greatest negative id that nobody has.
     private func unusedServerID() -> ServerID {
@@ -220,9 +244,12 @@ extension ElectionLinks {
         for member in configuration.members + (pending?.members ?? []) where member.id != options.myID {
             let index = self.index(of: member.id) ?? insert(Peer(id: member.id))
             if isDialled(member.id), peers[index].link == nil, !peers[index].isDialling { peers[index].dialAt = now }
+            // It may have connected before it was listed.
+            if monitor.settings(of: member.id) == nil { ask(member.id, now: now) }
         }
         for index in peers.indices where !isDialled(peers[index].id) { peers[index].dialAt = .distantFuture }
         forgetIdleStrangers()
+        monitor.forget { [configuration, pending] in configuration.member($0) != nil || pending?.member($0) != nil }
     }
 
     private mutating func forgetIdleStrangers() {

@@ -19,6 +19,12 @@ package struct ElectionLinks: Sendable {
         /// The connection to it, and since when.
         var link: LinkID?
         var linkedAt = Instant.start
+        /// When it first said something on that connection.
+        var firstHeardAt: Instant?
+        /// When that connection counts as one to the server although nothing has come on it; only if others have failed.
+        var trustedAt = Instant.distantFuture
+        /// Connections in a row that have ended soon: a proxy accepts for a server that is gone.
+        var shortLinks = 0
         var isDialling = false
         /// When to dial next; only for servers that are dialled.
         var dialAt = Instant.distantFuture
@@ -59,6 +65,10 @@ package struct ElectionLinks: Sendable {
     package static let knockDelayMilliseconds: Int64 = 50
     /// How old a connection is at the least that a knock replaces: knocks and dials cross each other (ZOOKEEPER-2930).
     package static let replaceableAfterMilliseconds: Int64 = 200
+    /// How long a server may take to be heard on a new connection: three round trips behind a proxy, of a second each.
+    package static let firstWordMilliseconds: Int64 = 3_000
+    /// A connection that has lasted so long was a real one.
+    package static let soundAfterMilliseconds: Int64 = 1_000
 
     let options: EnsembleOptions
     let myAddresses: [PeerAddress]
@@ -71,6 +81,8 @@ package struct ElectionLinks: Sendable {
     /// Sorted by link.
     var open: [Open] = []
     var actions: [ElectionLinkAction] = []
+    package internal(set) var monitor: PeerMonitor
+    var complaints = PeerComplaints<ServerID>()
 
     /// - Parameter announcing: where this server listens for votes, as the others should dial it; without it the first
     ///   address that the configuration has for it.
@@ -81,6 +93,7 @@ package struct ElectionLinks: Sendable {
         self.options = options
         self.configuration = configuration
         self.pending = pending
+        monitor = PeerMonitor(options.settings)
         let listed = configuration.member(options.myID)?.addresses.first
             .map { PeerAddress(host: $0.host, port: $0.electionPort) }
         // A wildcard tells the others to use what their configuration says.
@@ -97,8 +110,10 @@ package struct ElectionLinks: Sendable {
     /// When ``tick(now:)`` is wanted.
     package var nextDeadline: Instant {
         var deadline = halfOpen.first?.since.advanced(byMilliseconds: handshakeMilliseconds) ?? .distantFuture
-        for peer in peers where peer.link == nil && !peer.isDialling { deadline = min(deadline, peer.dialAt) }
-        return deadline
+        for peer in peers where !peer.isDialling {
+            deadline = min(deadline, peer.link == nil ? peer.dialAt : peer.trustedAt)
+        }
+        return min(deadline, monitor.nextDeadline)
     }
 
     // MARK: Events
@@ -116,7 +131,10 @@ package struct ElectionLinks: Sendable {
         peers[index].isDialling = false
         if server > options.myID {
             // It may have dialled meanwhile; then a knock would only make it throw that connection away.
-            if peers[index].link == nil { sendHandshake(on: link) }
+            if peers[index].link == nil {
+                sendHandshake(on: link)
+                complain(of: index, "its port accepts connections, but it does not connect back", now: now)
+            }
             actions.append(.close(link))
             retryLater(index, atLeast: Self.knockDelayMilliseconds, now: now)
         } else {
@@ -126,11 +144,13 @@ package struct ElectionLinks: Sendable {
     }
 
     /// A ``ElectionLinkAction/dial(_:_:)`` failed, at all addresses.
-    package mutating func dialFailed(_ server: ServerID, now: Instant) {
+    package mutating func dialFailed(_ server: ServerID, reason: String, now: Instant) {
         guard let index = index(of: server) else { return }
         peers[index].isDialling = false
         retryLater(index, atLeast: 0, now: now)
-        if peers[index].link == nil { report(index, isReachable: false) }
+        guard peers[index].link == nil else { return }
+        report(index, isReachable: false)
+        complain(of: index, reason, now: now)
     }
 
     /// Bytes arrived; those of connections that were closed already are ignored.
@@ -158,6 +178,8 @@ package struct ElectionLinks: Sendable {
             halfOpen.removeFirst()
         }
         for index in peers.indices where peers[index].dialAt <= now { dial(index) }
+        for index in peers.indices where peers[index].trustedAt <= now { trust(index) }
+        askDue(now: now)
     }
 
     /// Tries at once to reach every voter that is not connected.
@@ -175,6 +197,7 @@ package struct ElectionLinks: Sendable {
         if let link = peers[index].link {
             peers[index].last = writer.bytes
             actions.append(.send(link, writer.bytes))
+            if notification.state == .looking { expectFirstWord(of: index, now: now) }
         } else {
             peers[index].waiting = writer.bytes
             // Voters are dialled anyway, and greater ids dial themselves.

@@ -5,6 +5,7 @@ import ConclaveWire
 extension ElectionMachine {
     /// Takes a vote of a voter.
     mutating func count(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
+        joinEarlierRound(of: notification)
         guard case .looking(let looking) = phase else { return }
         // Of a server without a vote nobody wants to know, and the answers would go round in circles.
         if notification.state == .looking, notification.round < round, configuration.isVoter(options.myID) {
@@ -17,6 +18,17 @@ extension ElectionMachine {
         case .following, .leading: countSettled(ballot, from: server, now: now)
         case .observing: break
         }
+    }
+
+    /// Nobody takes a round from a vote for nobody. So a server that has withdrawn goes back to that of the others.
+    private mutating func joinEarlierRound(of notification: ElectionNotification) {
+        guard hasWithdrawn, case .looking(var looking) = phase, looking.proposal == .none,
+            notification.state == .looking,
+            notification.round < round, notification.leader != options.myID, isVoter(notification.leader)
+        else { return }
+        round = notification.round
+        looking.ballots.removeAll()
+        phase = .looking(looking)
     }
 
     /// A voter that is looking proposes somebody.
@@ -74,7 +86,7 @@ extension ElectionMachine {
     ///
     /// It was elected in a round that this server has left, for want of a connection. It would wait for this server, and
     /// this server for others, until `initLimit` has passed. Not for one that this server is ahead of: it would be sent
-    /// away.
+    /// away. A server that reaches no quorum cannot hear of the leader's other followers, and takes its word for them.
     func leaderInNeed(_ looking: Looking) -> Ballot? {
         guard configuration.isVoter(options.myID), looking.finalAt == nil, !hasForgotten else { return nil }
         let settled = looking.settled
@@ -83,7 +95,7 @@ extension ElectionMachine {
             guard let ballot = settled[server], ballot.state == .leading, ballot.vote.leader == server,
                 !isKnownUnreachable(server), hearsay.allows(ballot.vote),
                 (looking.own.peerEpoch, looking.own.zxid) <= (ballot.vote.peerEpoch, ballot.vote.zxid),
-                isQuorum({ $0 == options.myID || settled[$0]?.agreesSettled(with: ballot) == true })
+                !reachesQuorum || isQuorum({ $0 == options.myID || settled[$0]?.agreesSettled(with: ballot) == true })
             else { continue }
             if best.map({ ballot.vote.beats($0.vote, in: configuration) }) ?? true { best = ballot }
         }

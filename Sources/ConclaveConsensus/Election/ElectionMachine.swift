@@ -56,6 +56,8 @@ package struct ElectionMachine: Sendable {
     static let answerGapMilliseconds: Int64 = 100
     /// The least time a supported proposal waits for better ones while others may still vote.
     static let leastFinalWaitMilliseconds: Int64 = 20
+    /// How long a candidate that reaches no quorum waits for more connections.
+    static let withdrawalMilliseconds: Int64 = 1_000
 
     let options: EnsembleOptions
     package private(set) var role: EnsembleMember.Role
@@ -84,6 +86,10 @@ package struct ElectionMachine: Sendable {
     var hearsay = Hearsay()
     var greetings = Greetings()
     private(set) var firstStart: Instant?
+    /// To the farthest voter; 0 where it is not known.
+    var roundTripMilliseconds: Int64 = 0
+    /// This server is no candidate for as long as it reaches no quorum.
+    private(set) var hasWithdrawn = false
 
     /// - Parameter role: what this server is where the configuration does not list it.
     package init(
@@ -143,7 +149,8 @@ package struct ElectionMachine: Sendable {
         firstStart = firstStart ?? now
         let own = Vote(leader: options.myID, zxid: zxid, peerEpoch: currentEpoch)
         hearsay.ownVote = own
-        begin(standsAside ? .none : own, now: now)
+        hasWithdrawn = false
+        begin(standsAside ? Self.standingAside(own) : own, now: now)
         considerVoting(now: now)
     }
 
@@ -188,6 +195,10 @@ package struct ElectionMachine: Sendable {
         let isNews = peers[index].isReachable != isReachable
         peers[index].isReachable = isReachable
         guard case .looking(var looking) = phase else { return }
+        if hasWithdrawn, reachesQuorum {
+            hasWithdrawn = false
+            return begin(hearsay.ownVote, now: now)
+        }
         if isNews, isReachable {
             askSoon(&looking, now: now)
             phase = .looking(looking)
@@ -209,6 +220,10 @@ package struct ElectionMachine: Sendable {
         }
         guard looking.resendAt <= now else { return }
         if let ballot = leaderInNeed(looking) { return decide(ballot.vote, round: ballot.round, now: now) }
+        if shouldWithdraw(from: looking, now: now) {
+            hasWithdrawn = true
+            return begin(Self.standingAside(looking.own), now: now)
+        }
         let limit = hasForgotten ? Self.forgetfulResendMilliseconds : options.electionMaximumMilliseconds
         let wait = looking.resendMilliseconds
         looking.resendMilliseconds = wait > limit / 2 ? limit : wait * 2
@@ -252,6 +267,30 @@ package struct ElectionMachine: Sendable {
     }
 
     // MARK: Parts of several events
+
+    /// The vote of a server that is no candidate. Empty servers take ``Vote/none`` for the sign of a history, so one that has none
+    /// only loses against all others. One that has data of its time as a standalone server must stay: nobody else has them.
+    private static func standingAside(_ own: Vote) -> Vote {
+        if own.peerEpoch > 0 { return .none }
+        return own.zxid == .zero ? Vote(leader: own.leader, zxid: .zero, peerEpoch: -1) : own
+    }
+
+    /// A candidate that reaches no quorum can be elected by way of a server that does, but it can never lead.
+    private func shouldWithdraw(from looking: Looking, now: Instant) -> Bool {
+        guard !reachesQuorum, memory == .whole || looking.own.end == .empty, looking.own == hearsay.ownVote,
+            Self.standingAside(looking.own) != looking.own, configuration.isVoter(options.myID)
+        else { return false }
+        return peers.contains { $0.isReachable == true }
+            && now.milliseconds(since: looking.startedAt) >= Self.withdrawalMilliseconds
+    }
+
+    /// Whether this server and those that may be reachable decide.
+    var reachesQuorum: Bool { isQuorum { server in !peers.contains { $0.id == server && $0.isReachable == false } } }
+
+    /// Whether the other voters that are connected decide without this one.
+    package var isDispensable: Bool {
+        isQuorum { server in peers.contains { $0.id == server && $0.isReachable == true } }
+    }
 
     /// What a server has said counts no longer.
     private mutating func discount(_ server: ServerID, now: Instant) {
@@ -335,8 +374,10 @@ package struct ElectionMachine: Sendable {
     }
 
     /// How long a leader that looks may not have heard of its election: as long as one of the reference waits for better
-    /// votes, and again for its message.
-    private var lateMilliseconds: Int64 { 2 * max(0, min(options.finalizeWaitMilliseconds, .max / 2)) }
+    /// votes, again for its message, and the way there and back.
+    private var lateMilliseconds: Int64 {
+        2 * max(0, min(options.finalizeWaitMilliseconds, .max / 4)) + roundTripMilliseconds
+    }
 
     func isVoter(_ server: ServerID) -> Bool { configuration.isVoter(server) || pending?.isVoter(server) == true }
 

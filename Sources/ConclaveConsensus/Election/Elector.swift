@@ -23,6 +23,8 @@ package struct Elector: Sendable {
         /// See ``ElectionAction/otherHistory(_:of:)``.
         case otherHistory(HistoryID, of: ServerID)
         case repair(RepairMessage, from: ServerID)
+        /// See ``ElectionLinkAction/pulse(from:)``.
+        case pulse(from: ServerID)
         case note(ServerEvent)
     }
 
@@ -66,6 +68,12 @@ package struct Elector: Sendable {
     /// The id of a server that has a leader, if one was heard.
     package var establishedID: HistoryID? { machine.greetings.establishedID }
 
+    /// What is known of the other servers.
+    package var monitor: PeerMonitor { links.monitor }
+
+    /// The round trip to the farthest voter.
+    package var roundTripMilliseconds: Int64 { machine.roundTripMilliseconds }
+
     // MARK: Events of the election
 
     /// See ``ElectionMachine/start(zxid:currentEpoch:lostLeader:standsAside:now:)``.
@@ -104,6 +112,18 @@ package struct Elector: Sendable {
         connect(now: now)
     }
 
+    /// See ``ElectionLinks/ask(_:now:)``.
+    package mutating func ask(_ server: ServerID, now: Instant) {
+        links.ask(server, now: now)
+        connect(now: now)
+    }
+
+    /// See ``ElectionLinks/starved(now:)``.
+    package mutating func starved(now: Instant) {
+        links.starved(now: now)
+        connect(now: now)
+    }
+
     // MARK: Events of the election port
 
     package mutating func accepted(_ link: LinkID, now: Instant) {
@@ -117,8 +137,8 @@ package struct Elector: Sendable {
         connect(now: now)
     }
 
-    package mutating func dialFailed(_ server: ServerID, now: Instant) {
-        links.dialFailed(server, now: now)
+    package mutating func dialFailed(_ server: ServerID, reason: String, now: Instant) {
+        links.dialFailed(server, reason: reason, now: now)
         connect(now: now)
         machine.dialled(server, isThere: links.link(to: server) != nil, now: now)
         connect(now: now)
@@ -154,6 +174,9 @@ package struct Elector: Sendable {
         case .repair(let message, let server):
             // Its zxids stand for other transactions.
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
+        case .pulse(let server):
+            machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
+            actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)
         case .note(let event): actions.append(.note(event))
         }

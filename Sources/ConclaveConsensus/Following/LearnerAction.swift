@@ -8,10 +8,12 @@ import ConclaveWire
 package enum LearnerAction: Equatable, Sendable {
     // MARK: Connection
 
-    /// Dial the leader; ``LearnerMachine/connected(now:)`` or ``LearnerMachine/connectFailed(now:)`` follows.
+    /// Dial the leader; ``LearnerMachine/connected(now:)`` or ``LearnerMachine/connectFailed(reason:now:)`` follows.
     case connect
     /// Whole packets.
     case send([UInt8])
+    /// Send the leader a pulse; ``LearnerMachine/leaderPulsed(timeoutMilliseconds:now:)`` follows if it runs.
+    case askForPulse
 
     // MARK: Epochs
 
@@ -72,6 +74,8 @@ package enum LearnerAction: Equatable, Sendable {
     case startServing(epoch: Int64)
     /// The leader asks which sessions were heard of: ``LearnerMachine/answerPing(_:)``.
     case pingReceived
+    /// No PING has been answered for a while: ``LearnerMachine/giveSignOfLife(_:)``.
+    case signOfLifeDue
     /// The oldest forwarded sync is done: everything the leader had committed when it was forwarded has been ordered to
     /// be committed above.
     case syncAnswered

@@ -5,6 +5,7 @@ import ConclaveWire
 extension LearnerMachine {
     /// However long the options say; bounds the arithmetic, too.
     private static let longestRetryMilliseconds: Int64 = 60_000
+    private static let turnedAway = "connections are accepted and then closed"
 
     // MARK: Events
 
@@ -28,8 +29,9 @@ extension LearnerMachine {
     /// A leader that was elected this moment may not listen yet, so the first tries follow each other closely. Together
     /// they take as long as the reference's, which lie ``EnsembleOptions/connectRetryMilliseconds`` apart, and as long as
     /// a leader of the reference waits for better votes when this server has decided already.
-    package mutating func connectFailed(now: Instant) {
+    package mutating func connectFailed(reason: String, now: Instant) {
         guard phase == .connecting else { return }
+        connectFailure = reason
         tryAgain(now: now)
     }
 
@@ -40,7 +42,7 @@ extension LearnerMachine {
         connectWaitedMilliseconds += delay
         let counted = max(0, connectWaitedMilliseconds - 1 - max(0, options.finalizeWaitMilliseconds))
         guard counted / gap + 1 < options.connectTries, now < connectUntil else {
-            return end("server \(leader) could not be reached \(connectFailures) times")
+            return end("server \(leader) could not be reached \(connectFailures) times: \(connectFailure)")
         }
         phase = .waitingToConnect(until: now.advanced(byMilliseconds: delay))
     }
@@ -50,12 +52,15 @@ extension LearnerMachine {
     /// One that ends before the leader has said anything tells no more than one that could not be made: a relay in
     /// between takes connections for a leader that does not listen yet. Unless the leader is known to lead no more.
     package mutating func closed(now: Instant) {
+        // The leader's last words may name its successor.
+        commitStep = .unlimited
+        takeMore(now: now)
         switch phase {
-        case .connecting: connectFailed(now: now)
+        case .connecting: connectFailed(reason: Self.turnedAway, now: now)
         // The last try, which was reported already.
         case .waitingToConnect: break
         case .discovering where packets.pendingBytes == 0 && !leaderWasLooking:
-            hasBeenTurnedAway = true
+            (hasBeenTurnedAway, connectFailure) = (true, Self.turnedAway)
             tryAgain(now: now)
         case .discovering, .promising, .opening, .receivingSnapshot, .truncating, .synchronising, .storingSnapshot,
             .securing, .savingEpoch, .acknowledged, .serving, .ended:
@@ -87,6 +92,10 @@ extension LearnerMachine {
     /// - Parameter extraBeats: how many heartbeats more than usual the leader may miss.
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
         if now >= nextBeat { missBeat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
+        if now >= nextSignOfLife {
+            watch.answered(now: now)
+            actions.append(.signOfLifeDue)
+        }
         guard now >= phaseDeadline else { return }
         switch phase {
         case .connecting: end("server \(leader) could not be reached in time")
@@ -114,7 +123,7 @@ extension LearnerMachine {
         leaderKnowsIDs = info.history != nil
         epoch = packet.zxid.rawValue >> 32
         leaderConfirmsSessions = info.confirmsSessions
-        beatMilliseconds = Int64(info.beatMilliseconds)
+        watch.beatMilliseconds = Int64(info.beatMilliseconds)
         if epoch > acceptedEpoch {
             phase = .promising
             actions.append(.saveAcceptedEpoch(epoch))

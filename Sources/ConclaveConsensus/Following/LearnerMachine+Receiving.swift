@@ -11,23 +11,33 @@ extension LearnerMachine {
         default: packets.append(bytes)
         }
         heard = now
-        missedBeats = 0
+        watch.heard(now: now)
         process(now: now)
         if packets.pendingBytes > Self.maximumWaitingBytes || backlog.uncommittedBytes > Self.maximumWaitingBytes {
             end("server \(leader) sent more than can be kept waiting")
         }
     }
 
+    /// Takes the next ``commitStep``.
+    package mutating func takeMore(now: Instant) { if hasMoreToTake { process(now: now) } }
+
     /// Goes on with what has been received, as far as the phase allows.
     mutating func process(now: Instant) {
+        var step = commitStep
+        hasMoreToTake = false
         while true {
             if case .receivingSnapshot(let zxid) = phase {
                 guard receiveSnapshot(zxid) else { return }
             }
             guard readsPackets else { return }
+            guard !step.isUsedUp else { return hasMoreToTake = true }
             do throws(QuorumPacketError) {
                 guard let packet = try packets.next() else { return }
+                let uncommitted = backlog.uncommittedBytes
                 handle(packet, now: now)
+                if packet.kind != .proposal {
+                    step.count(bytes: max(packet.data?.count ?? 0, uncommitted - backlog.uncommittedBytes))
+                }
             } catch {
                 return end("server \(leader) sent what is no packet: \(error)")
             }
@@ -49,23 +59,25 @@ extension LearnerMachine {
         case .opening:
             // A PING is no more than a sign of life before the leader expects answers.
             if packet.kind != .ping { receivedOpening(packet) }
-        case .synchronising, .securing, .savingEpoch, .acknowledged, .serving: follow(packet)
+        case .synchronising, .securing, .savingEpoch, .acknowledged, .serving: follow(packet, now: now)
         case .connecting, .waitingToConnect, .promising, .receivingSnapshot, .truncating, .storingSnapshot, .ended:
             preconditionFailure("a packet was taken out in phase \(phase)")
         }
     }
 
     /// A packet behind the opening one.
-    private mutating func follow(_ packet: QuorumPacket) {
+    private mutating func follow(_ packet: QuorumPacket, now: Instant) {
         switch packet.kind {
         case .proposal: receivedProposal(packet)
         case .commit: receivedCommit(packet.zxid)
         case .commitAndActivate: receivedCommitAndActivate(packet)
         case .inform: receivedInform(packet)
         case .informAndActivate: receivedInformAndActivate(packet)
-        case .ping: receivedPing(packet.zxid)
+        case .ping: receivedPing(packet.zxid, now: now)
         case .newLeader: receivedNewLeader(packet)
-        case .upToDate: receivedUpToDate(HistoryClaim(packet.data))
+        case .upToDate:
+            watch.answered(now: now)
+            receivedUpToDate(HistoryClaim(packet.data))
         // Nobody can have asked before: an answer then is for nobody.
         case .sync: if phase == .serving { actions.append(.syncAnswered) }
         case .revalidate: if phase == .serving { receivedRevalidation(packet) }
@@ -79,7 +91,7 @@ extension LearnerMachine {
     // MARK: Service
 
     /// PING. Before UPTODATE the leader would take an answer for something else.
-    private mutating func receivedPing(_ zxid: Zxid) {
+    private mutating func receivedPing(_ zxid: Zxid, now: Instant) {
         if digestsAreVague {
             // It was sent behind the snapshot, and nothing later than it can have been in there.
             digestsAreVague = false
@@ -87,16 +99,29 @@ extension LearnerMachine {
         }
         guard phase == .serving else { return }
         pingZxid = zxid
+        watch.answered(now: now)
         actions.append(.pingReceived)
     }
 
-    /// A heartbeat of the leader has stayed away, or could not be read.
+    /// The leader has sent a pulse on the election port.
+    ///
+    /// That is a sign of life before UPTODATE, when the leader may have nothing to say here; and in the middle of a packet, because
+    /// behind a lost segment nothing arrives until TCP has repeated it. At other times only this connection counts.
+    package mutating func leaderPulsed(timeoutMilliseconds: Int64, now: Instant) {
+        if hasNotReachedLeader {
+            watch.beatMilliseconds = timeoutMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)
+        }
+        watch.answersPulses = true
+        if countsPulses { watch.heard(now: now) }
+    }
+
+    /// An observer's packet may be that of a follower.
+    private var countsPulses: Bool { !isServing || role == .participant && packets.pendingBytes > 0 }
+
+    /// A heartbeat of the leader has stayed away.
     mutating func missBeat(now: Instant, limit: Int) {
-        lastMiss = now
-        // It answers no PING now, and the leader must not think that it has gone deaf itself.
-        if isPaused { return send(.ping, data: SessionTouches.encode([])) }
-        missedBeats += 1
-        if missedBeats >= limit, options.leaderTimeoutMilliseconds > 0 { endForSilence(now: now) }
+        if watch.missed(now: now) >= limit, options.leaderTimeoutMilliseconds > 0 { return endForSilence(now: now) }
+        if watch.answersPulses, countsPulses { actions.append(.askForPulse) }
     }
 
     mutating func endForSilence(now: Instant) {
@@ -133,14 +158,19 @@ extension LearnerMachine {
     ///
     /// Those that one packet does not hold go ahead in packets without a zxid: an Apache leader takes them like any answer, ours
     /// knows by it that they answer nothing.
-    package mutating func answerPing(_ touches: [SessionTouch]) {
+    package mutating func answerPing(_ touches: [SessionTouch]) { send(touches, zxid: pingZxid) }
+
+    /// The same without a PING, and so without a zxid.
+    package mutating func giveSignOfLife(_ touches: [SessionTouch]) { send(touches, zxid: QuorumPacket.noZxid) }
+
+    private mutating func send(_ touches: [SessionTouch], zxid: Zxid) {
         guard phase == .serving else { return }
         var rest = touches[...]
         while rest.count > Self.touchesPerPacket {
             send(.ping, data: SessionTouches.encode(Array(rest.prefix(Self.touchesPerPacket))))
             rest = rest.dropFirst(Self.touchesPerPacket)
         }
-        send(.ping, zxid: pingZxid, data: SessionTouches.encode(Array(rest)))
+        send(.ping, zxid: zxid, data: SessionTouches.encode(Array(rest)))
     }
 
     /// 48 KiB: an Apache leader takes no packet above its `jute.maxbuffer`, which may be small.

@@ -78,11 +78,12 @@ package struct LearnerMachine: Sendable {
     var heard: Instant
     /// Nothing is read from the connection at the moment, because the disk is behind.
     private(set) var isPaused = false
-    /// The time between two heartbeats of the leader; 0 if it promises none.
-    var beatMilliseconds: Int64 = 0
-    /// How many of them have stayed away since it was heard, and when the last did.
-    var missedBeats = 0
-    var lastMiss = Instant.start
+    var watch: LeaderWatch
+    /// Why the leader could not be reached the last time.
+    var connectFailure = ""
+    /// Counts from the next packets on. Those beyond it wait for ``takeMore(now:)``.
+    package var commitStep = CommitStep.unlimited
+    package internal(set) var hasMoreToTake = false
 
     var packets: QuorumPacketDecoder
     var stream: SnapshotStreamDecoder
@@ -130,6 +131,7 @@ package struct LearnerMachine: Sendable {
         stream = SnapshotStreamDecoder(maximumFieldBytes: Limits.entry.value)
         backlog = LearnerBacklog(at: lastZxid)
         heard = now
+        watch = LeaderWatch(now: now)
         connectUntil = now.advanced(byMilliseconds: options.connectToLeaderMilliseconds)
         actions.append(.connect)
     }
@@ -141,17 +143,18 @@ package struct LearnerMachine: Sendable {
     package var hasEnded: Bool { phase == .ended }
     /// The last transaction that the leader is known to have committed.
     package var committed: Zxid { backlog.committed }
-    /// Bytes of packets that are not looked at before the disk has done what they build on.
-    package var waitingBytes: Int { readsPackets ? 0 : packets.pendingBytes }
+    /// A connection is being dialled.
+    package var isConnecting: Bool { phase == .connecting }
+    /// The leader has not said a word on the quorum port.
+    package var hasNotReachedLeader: Bool { epoch == 0 }
+    /// Bytes of packets that are not looked at before the disk or the caller has done what they build on.
+    package var waitingBytes: Int { readsPackets && !hasMoreToTake ? 0 : packets.pendingBytes }
 
     /// When ``tick(now:extraBeats:)`` has something to do.
-    package var nextDeadline: Instant { min(phaseDeadline, nextBeat) }
+    package var nextDeadline: Instant { min(phaseDeadline, nextBeat, nextSignOfLife) }
 
-    /// When the leader's next heartbeat is missing.
-    var nextBeat: Instant {
-        guard beatMilliseconds > 0, phase == .serving else { return .distantFuture }
-        return max(heard, lastMiss).advanced(byMilliseconds: beatMilliseconds)
-    }
+    var nextBeat: Instant { isPaused || hasEnded ? .distantFuture : watch.nextBeat(isServing: isServing) }
+    var nextSignOfLife: Instant { isServing ? watch.nextSignOfLife : .distantFuture }
 
     var phaseDeadline: Instant {
         // Whoever does not listen cannot say that the leader is silent.
@@ -177,6 +180,7 @@ package struct LearnerMachine: Sendable {
     package mutating func resumed(now: Instant) {
         isPaused = false
         heard = now
+        watch.heard(now: now)
     }
 
     // MARK: Output

@@ -184,12 +184,25 @@ extension LeaderMachine {
 
     // MARK: Commits
 
+    /// Takes the next ``commitStep``.
+    package mutating func commitMore(now: Instant) {
+        guard hasMoreToCommit else { return }
+        commitAcknowledged(now: now)
+        sweep()
+    }
+
     /// Commits what a quorum has, strictly in order.
     mutating func commitAcknowledged(now: Instant) {
+        hasMoreToCommit = false
         guard phase == .leading, !isRelay else { return }
         var run = CommitRun(hasObservers: learners.contains { $0.isObserver && $0.takesTraffic })
         let hasSyncs = waitingSyncs > 0
-        while let next = oldestOutstanding, isAcknowledged(next), let first = outstanding.popFirst() {
+        var step = commitStep
+        while let next = oldestOutstanding, isAcknowledged(next) {
+            hasMoreToCommit = step.isUsedUp
+            guard !hasMoreToCommit, let first = outstanding.popFirst() else { break }
+            step.count(bytes: first.body.count)
+            window.arrived(first.body.count, now: now)
             if hasSyncs { answerSyncs(isConfirmed: true) }
             history.append(first)
             lastCommitted = first.zxid

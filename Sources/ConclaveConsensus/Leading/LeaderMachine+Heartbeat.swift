@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Heartbeats: followers notice by them that their leader hangs, and a leader that its network, disk or processor has failed.
 extension LeaderMachine {
@@ -38,16 +39,20 @@ extension LeaderMachine {
         } else if !hearsQuorum(within: limit) {
             giveWay("quorum lost: no quorum was heard for \(time) ms")
         } else if heartbeat.starvation.milliseconds > time / 4 * 3 {
+            actions.append(.starved)
             giveWay("CPU starvation: it got hardly any processor time for \(heartbeat.starvation.milliseconds) ms")
         }
     }
 
-    /// Apache's followers may be silent for as long as `syncLimit` allows: they pause to collect garbage.
+    /// Apache's followers may be silent for as long as `syncLimit` allows: they pause to collect garbage. In the middle of a packet
+    /// a follower has twice the time: behind a lost segment nothing arrives until TCP has repeated it.
     private func hearsQuorum(within beats: Int) -> Bool {
         decides { server in
             server == options.myID
                 || learners.contains {
-                    $0.serverID == server && !$0.isObserver && ($0.silentBeats < beats || $0.leaseMilliseconds == nil)
+                    let limit = $0.decoder.pendingBytes > 0 ? 2 * beats : beats
+                    return $0.serverID == server && !$0.isObserver
+                        && ($0.silentBeats < limit || $0.leaseMilliseconds == nil)
                 }
         }
     }

@@ -26,10 +26,10 @@ extension LeaderMachine {
     ///
     /// While epochs are still gathered that means that it may never come: it cannot reach this server, or is ahead of it;
     /// see ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
-    package mutating func voterIsLooking(_ server: ServerID, now: Instant) {
+    package mutating func voterIsLooking(_ server: ServerID, roundTripMilliseconds: Int64 = 0, now: Instant) {
         let limit = options.maximumWaitForEpochMilliseconds
         guard phase == .gatheringEpochs, server != options.myID, configuration.isVoter(server), limit >= 0,
-            now.milliseconds(since: started) >= limit
+            now.milliseconds(since: started) - 3 * roundTripMilliseconds >= limit
         else { return }
         stepDown("server \(server) looks for a leader again")
     }
@@ -53,11 +53,21 @@ extension LeaderMachine {
                     learners[slot].stage == .serving ? options.syncMilliseconds : options.initMilliseconds
                 drop(slot, .silent(milliseconds: limit))
             } else if let oldest = learners[slot].oldestUnacknowledged,
-                now.milliseconds(since: oldest.sent) >= options.syncMilliseconds
+                now.milliseconds(since: oldest.sent) >= options.syncMilliseconds, !isReceiving(oldest, slot, now: now)
             {
                 drop(slot, .slow(oldest.zxid))
             }
         }
+    }
+
+    /// Whether a proposal is late because of the link: the learner gives signs of life, and the PINGs behind the proposal are as
+    /// late. If the others have committed without it, it has as long as for catching up.
+    private func isReceiving(_ proposal: (zxid: Zxid, sent: Instant), _ slot: Int, now: Instant) -> Bool {
+        guard options.beatMilliseconds > 0, learners[slot].leaseMilliseconds != nil,
+            learners[slot].silentBeats < EnsembleOptions.beatsPerTimeout,
+            learners[slot].followedAt ?? .start < proposal.sent.advanced(byMilliseconds: options.syncMilliseconds)
+        else { return false }
+        return proposal.zxid > lastCommitted || now.milliseconds(since: proposal.sent) < options.initMilliseconds
     }
 
     mutating func pingAll(now: Instant) {

@@ -68,6 +68,11 @@ package struct LeaderMachine: Sendable {
     var newLeaderAcks: [ServerID] = []
     var acknowledgements: [Acknowledgement] = []
     var outstanding = RingBuffer<Proposal>()
+    /// What is outstanding, in bytes. The caller asks it before it proposes.
+    package var window: SendWindow
+    /// Counts from the next commit on. What is beyond it waits for ``commitMore(now:)``.
+    package var commitStep = CommitStep.unlimited
+    package internal(set) var hasMoreToCommit = false
     /// Who has sent the latest write of a client.
     var lastForwarder: LinkID?
 
@@ -107,6 +112,7 @@ package struct LeaderMachine: Sendable {
         // The begin of an epoch is no transaction: a history may end before it and still be whole.
         let isWhole = history.last == lastZxid || (lastZxid.counter == 0 && history.last < lastZxid)
         self.history = isWhole ? history : CommittedLog(after: lastZxid, options: options)
+        window = SendWindow(leastBytes: options.sendWindowBytes)
         ownCurrentEpoch = currentEpoch
         ownLastZxid = lastZxid
         lastProposed = lastZxid
@@ -187,6 +193,9 @@ package struct LeaderMachine: Sendable {
         guard phase != .steppedDown, let slot = slots[link] else { return }
         learners[slot].decoder.append(bytes)
         learners[slot].silentBeats = 0
+        if learners[slot].stage == .serving {
+            learners[slot].deadline = now.advanced(byMilliseconds: options.syncMilliseconds)
+        }
         // Slots stay what they are until the sweep.
         while phase != .steppedDown, learners[slot].stage != .closed {
             do throws(QuorumPacketError) {
@@ -213,9 +222,6 @@ package struct LeaderMachine: Sendable {
     // MARK: Packets
 
     private mutating func handle(_ packet: QuorumPacket, from slot: Int, now: Instant) {
-        if learners[slot].stage == .serving {
-            learners[slot].deadline = now.advanced(byMilliseconds: options.syncMilliseconds)
-        }
         do throws(DecodingError) {
             switch packet.kind {
             case .followerInfo where learners[slot].stage == .connected,

@@ -63,4 +63,6 @@ package enum ReservedXid {
     @inlinable package static var setWatches: Int32 { -8 }
     /// A question of Conclave's clients: `PingConfirmation`.
     @inlinable package static var confirmation: Int32 { -16 }
+    /// The same question as a sign of life. Conclave's servers answer it at once, ahead of requests that wait for a commit.
+    @inlinable package static var heartbeat: Int32 { -17 }
 }

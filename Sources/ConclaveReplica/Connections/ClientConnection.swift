@@ -37,6 +37,9 @@ struct ClientConnection: Sendable {
         case refusal(SizeRefusal, xid: Int32, received: Instant)
     }
 
+    /// Why its next request is not taken, see ``TurnBudget``.
+    enum Delay: Sendable { case none, untilTurn, untilAnswered }
+
     /// How far SASL has come.
     enum LoginStage: Sendable {
         case none, challenged
@@ -59,6 +62,8 @@ struct ClientConnection: Sendable {
     var waiting = RingBuffer<Waiting>()
     /// Writes and reads not answered yet.
     var outstanding = 0
+    var share = TurnBudget.Share()
+    var delay = Delay.none
     var isReadingPaused = false
     var isQueuedForResume = false
     var isDirty = false

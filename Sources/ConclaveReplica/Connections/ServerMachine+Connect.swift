@@ -10,8 +10,7 @@ extension ServerMachine {
     /// - Returns: whether there may be more to process.
     mutating func processHandshake(_ slot: Int) -> Bool {
         guard slots[slot].decoder.pendingBytes >= 4 else { return false }
-        let word = String(decoding: slots[slot].decoder.buffer.prefix(4), as: UTF8.self)
-        if commandWords.contains(word) {
+        if let word = pendingWord(slot) {
             // The answer ends the connection; nothing more is read from it.
             slots[slot].phase = .fresh(deadline: .distantFuture)
             pauseReading(slot)
@@ -36,6 +35,13 @@ extension ServerMachine {
             close(slot, .badRequest("connect request: \(error)"))
         }
         return false
+    }
+
+    /// The four-letter word that a connection has begun with. Clients check with one whether a server runs, so it never waits.
+    func pendingWord(_ slot: Int) -> String? {
+        guard case .fresh = slots[slot].phase else { return nil }
+        let word = String(decoding: slots[slot].decoder.buffer.prefix(4), as: UTF8.self)
+        return commandWords.contains(word) ? word : nil
     }
 
     /// The election has ended, or takes too long: those who have waited are served or turned away.

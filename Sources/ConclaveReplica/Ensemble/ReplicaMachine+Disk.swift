@@ -30,11 +30,9 @@ extension ReplicaMachine {
         actions.append(.link(.setReading(link, !isBehind)))
     }
 
-    /// When ``judgeDisk(now:wall:)`` has something to do. A leader judges itself when it judges its followers.
+    /// When ``judgeDisk()`` has something to do. A leader judges itself when it judges its followers.
     var diskDeadline: Instant {
-        guard let since = disk.waitsSince else { return .distantFuture }
-        if isElected { return since.advanced(byMilliseconds: patienceMilliseconds) }
-        guard isLeaderPaused, learner?.isServing == true else { return .distantFuture }
+        guard let since = disk.waitsSince, isLeaderPaused, learner?.isServing == true else { return .distantFuture }
         return since.advanced(byMilliseconds: options.syncMilliseconds)
     }
 
@@ -45,22 +43,7 @@ extension ReplicaMachine {
         if leader?.isDispensable == true, now.milliseconds(since: since) >= options.syncMilliseconds {
             leave("stepping down, leads no longer: " + reason)
         } else if now >= diskDeadline {
-            guard isElected else { return leave("follows no longer: " + reason) }
-            note(.warning, "does not lead although it was elected: " + reason)
-            decision = nil
-            look()
+            leave("follows no longer: " + reason)
         }
     }
-
-    /// It is to lead, and does not before its disk rests.
-    private var isElected: Bool { phase == .looking && decision?.state == .leading }
-
-    /// Whether this server could not begin to lead soon if it was elected.
-    func isDiskSlow() -> Bool {
-        guard let since = disk.waitsSince else { return false }
-        return now.milliseconds(since: since) >= patienceMilliseconds
-    }
-
-    /// How long the others wait for the disk of a leader that they have elected. Busy disks may take half a second.
-    private var patienceMilliseconds: Int64 { max(500, options.tickMilliseconds / 2) }
 }

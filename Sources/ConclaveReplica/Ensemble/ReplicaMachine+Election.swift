@@ -7,13 +7,18 @@ extension ReplicaMachine {
     mutating func perform(_ action: Elector.Action) {
         switch action {
         case .link(let action): actions.append(.link(action))
-        case .decided(let leaderID, let state): decision = (leaderID, state)
+        case .decided(let leaderID, let state):
+            decision = (leaderID, state)
+            candidacy.elected(now: now)
+        case .pulse(let server): if server == learner?.leader { watchLeader() }
         case .adopt(let configuration): adopt(configuration)
         case .foundHistory: foundHistory()
         case .heardEverybody: heardEverybody()
         case .otherHistory(let id, let server): met(id, of: server)
         case .repair(let message, let server): received(message, from: server)
-        case .lookingSeen(let server): leader?.voterIsLooking(server, now: now)
+        case .lookingSeen(let server):
+            let roundTrip = elector.roundTripMilliseconds
+            leader?.voterIsLooking(server, roundTripMilliseconds: roundTrip, now: now)
         case .leaderLooking(let isLate): learner?.leaderIsLooking(isLate: isLate)
         case .note(let event): actions.append(.note(event))
         }
@@ -68,12 +73,27 @@ extension ReplicaMachine {
 
     /// Dials the leader.
     mutating func follow(_ leaderID: ServerID, as role: EnsembleMember.Role, wantsSnapshotIn: Int64?) {
+        var options = options
+        // Only a leader that is watched meanwhile may be dialled for long.
+        if options.leaderTimeoutMilliseconds > 0,
+            elector.monitor.settings(of: leaderID)?.leaderTimeoutMilliseconds ?? 0 > 0
+        {
+            options.connectRetryMilliseconds =
+                min(options.connectRetryMilliseconds, 60_000) * candidacy.backOff(toward: leaderID)
+        }
         learner = LearnerMachine(
             options: options, role: role, leader: leaderID, acceptedEpoch: acceptedEpoch, currentEpoch: currentEpoch,
             lastZxid: lastLogged, wantsSnapshotIn: wantsSnapshotIn, configuration: configuration, now: now)
         learner?.hasForgotten = elector.machine.hasForgotten
         let own = ownHistory
         learner?.own = own
+        watchLeader()
+    }
+
+    /// Tells the learner that its leader answers pulses, if it does.
+    private mutating func watchLeader() {
+        guard let settings = learner.flatMap({ elector.monitor.settings(of: $0.leader) }) else { return }
+        learner?.leaderPulsed(timeoutMilliseconds: settings.leaderTimeoutMilliseconds, now: now)
     }
 
     private mutating func beginLeading() {

@@ -14,12 +14,16 @@ extension ReplicaMachine {
 
     /// To be called before a tick, where the system tells for how long the thread has waited for a processor.
     package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+        // If a change of the leader has not helped, the next one will not.
+        guard leader != nil, !elector.monitor.hasAnybodyStarved(now: now) else { return }
         leader?.weighProcessor(now: now, waitedMilliseconds)
     }
 
     /// The turn of a leader.
     /// - Returns: whether something was done.
     mutating func lead() -> Bool {
+        let step = commitStep
+        leader?.commitStep = step
         let actions = leader?.takeActions() ?? []
         for action in actions {
             guard leader != nil else { return true }
@@ -31,7 +35,7 @@ extension ReplicaMachine {
         // Who is retiring commits nothing more: what clients still want is lost with their connections.
         var proposed: [Proposal] = []
         if leader?.takesProposals == true, diskTakesMore {
-            proposed = behindChange.isEmpty ? server.takeProposals() : exchange(&behindChange, with: [])
+            proposed = behindChange.isEmpty ? takeProposals() : exchange(&behindChange, with: [])
         }
         var proposals: [Proposal] = []
         proposals.reserveCapacity(proposed.count)
@@ -64,6 +68,13 @@ extension ReplicaMachine {
         return !actions.isEmpty || hasAnswered || hasAsked || !proposed.isEmpty
     }
 
+    private mutating func takeProposals() -> [Proposal] {
+        guard server.hasProposals, var window = leader?.window else { return [] }
+        window.setRoundTrip(milliseconds: elector.roundTripMilliseconds)
+        defer { leader?.window = window }
+        return server.takeProposals(within: &window, now: now)
+    }
+
     /// Lets the syncs of this server's own clients be answered as far as it is known to lead, and finds that out for the others.
     /// - Returns: whether some have come.
     private mutating func confirmSyncs() -> Bool {
@@ -75,13 +86,15 @@ extension ReplicaMachine {
     }
 
     /// Takes the questions of this server's own clients, and gives the answers that may be given.
+    /// - Returns: whether there was a question or an answer. A question may have queued PINGs.
     private mutating func answerAboutSessions() -> Bool {
-        for call in server.takeLeaderCalls() {
+        let calls = server.takeLeaderCalls()
+        for call in calls {
             guard case .revalidate(let session, let timeout, let isPing) = call else { continue }
             judge(session, of: nil, timeoutMilliseconds: timeout, isPing: isPing)
         }
         guard let first = sessionAnswers.first, let followed = leader?.followedAt, first.asked <= followed else {
-            return false
+            return !calls.isEmpty
         }
         while let next = sessionAnswers.first, next.asked <= followed {
             _ = sessionAnswers.popFirst()
@@ -148,7 +161,8 @@ extension ReplicaMachine {
             server.metrics.synchronised(link)
             refreshView()
             note(.info, "server \(id) is up to date")
-        case .standAside: asideUntil = now.advanced(byMilliseconds: 2 * options.leaderTimeoutMilliseconds)
+        case .standAside: candidacy.standAside(roundTripMilliseconds: elector.roundTripMilliseconds, now: now)
+        case .starved: elector.starved(now: now)
         case .stepDown(let reason): leave("stepping down, leads no longer: " + reason)
         case .note(let event): actions.append(.note(event))
         }
@@ -172,6 +186,7 @@ extension ReplicaMachine {
 
     private mutating func activate(_ epoch: Int64) {
         let start = Zxid(rawValue: epoch << 32)
+        candidacy.served()
         lineage.joined(leader?.naming?.trail)
         updateLineage()
         elector.updateVote(peerEpoch: epoch, now: now)

@@ -9,7 +9,9 @@ extension ReplicaMachine {
     /// The turn of a learner.
     /// - Returns: whether something was done.
     mutating func learn() -> Bool {
-        let calls = server.takeLeaderCalls()
+        let (step, asked) = (commitStep, server.takeLeaderCalls())
+        learner?.commitStep = step
+        let calls = forwards?.pass(asked, now: now) ?? asked
         for call in calls {
             switch call {
             case .request(let request, let identities): learner?.forward(request, identities: identities)
@@ -39,6 +41,7 @@ extension ReplicaMachine {
         switch action {
         case .connect: dialMaster()
         case .send(let bytes): if let learnerLink { actions.append(.link(.send(learnerLink, bytes))) }
+        case .askForPulse: if let leaderID { elector.ask(leaderID, now: now) }
         case .saveAcceptedEpoch(let epoch): promise(epoch)
         case .saveCurrentEpoch(let epoch): adoptEpoch(epoch)
         case .saveClaim(let claim): save(claim)
@@ -63,6 +66,7 @@ extension ReplicaMachine {
         case .writeSnapshot: storage.add(.replaceHistory)
         case .digestsHold(let zxid): server.loadTree { $0.ignoreDigests(through: zxid) }
         case .append(let proposal):
+            forwards?.cameBack(proposal.transaction.header, now: now)
             server.metrics.arrived(proposal.transaction.header, as: server.role, at: moment.wall)
             server.enqueue(proposal)
             log(proposal)
@@ -75,8 +79,11 @@ extension ReplicaMachine {
         case .startServing(let epoch): serve(epoch)
         case .pingReceived:
             boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
-            let touches = server.takeTouchedSessions()
-            learner?.answerPing(touches.map { SessionTouch($0.session, timeoutMilliseconds: $0.timeoutMilliseconds) })
+            let touches = takeTouches()
+            learner?.answerPing(touches)
+        case .signOfLifeDue:
+            let touches = takeTouches()
+            learner?.giveSignOfLife(touches)
         case .syncAnswered:
             let observer = server.syncAnswered(at: moment)
             if let observer { relay?.answerSync(on: LinkID(rawValue: observer)) }
@@ -99,6 +106,10 @@ extension ReplicaMachine {
         }
     }
 
+    private mutating func takeTouches() -> [SessionTouch] {
+        server.takeTouchedSessions().map { SessionTouch($0.session, timeoutMilliseconds: $0.timeoutMilliseconds) }
+    }
+
     private mutating func endSnapshot(_ zxid: Zxid) {
         var problems: [LoadProblem] = []
         server.loadTree { tree in
@@ -113,6 +124,12 @@ extension ReplicaMachine {
 
     private mutating func serve(_ epoch: Int64) {
         let role: ServingRole = learner?.role == .observer ? .observer : .follower
+        candidacy.served()
+        if learner?.leaderConfirmsSessions == true {
+            var window = SendWindow(leastBytes: options.sendWindowBytes)
+            window.setRoundTrip(milliseconds: elector.roundTripMilliseconds)
+            forwards = ForwardQueue(window: window)
+        }
         lineage.joined(learner?.offer?.trail)
         if learner?.offer == nil { borrowID(in: epoch) }
         noteCompany()

@@ -22,7 +22,7 @@ extension ReplicaMachine {
         lineage = Lineage(data, last: lastLogged, others: otherVoters)
         elector.greeting = lineage.greeting
         if data.lineage.hadWrongDigest, !otherVoters.isEmpty {
-            asideUntil = now.advanced(byMilliseconds: Self.doubtMilliseconds)
+            candidacy.asideUntil = now.advanced(byMilliseconds: Self.doubtMilliseconds)
         }
     }
 
@@ -82,7 +82,7 @@ extension ReplicaMachine {
     mutating func distrustTree() {
         guard !otherVoters.isEmpty, leader != nil || learner?.offer != nil && leaderID != lineage.donor else { return }
         (lineage.isWrong, mustReload) = (true, true)
-        asideUntil = now.advanced(byMilliseconds: options.syncMilliseconds)
+        candidacy.asideUntil = now.advanced(byMilliseconds: options.syncMilliseconds)
         leave("serves no longer: digest mismatch in its tree")
     }
 

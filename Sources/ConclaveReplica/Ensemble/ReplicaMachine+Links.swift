@@ -40,13 +40,11 @@ extension ReplicaMachine {
         relay?.learnerConnected(link, now: now)
     }
 
-    /// - Parameter link: `nil` if nobody answered.
-    mutating func leaderDialled(_ link: LinkID?) {
-        guard let link else {
-            learner?.connectFailed(now: now)
-            return
+    /// A dial may take longer than the role that it was made for.
+    mutating func dialled(master server: ServerID, _ link: LinkID) {
+        guard server == master, learner?.isConnecting == true, learnerLink == nil else {
+            return close(link, "the role has ended")
         }
-        guard learner != nil, learnerLink == nil else { return close(link, "the role has ended") }
         learnerLink = link
         learner?.connected(now: now)
     }

@@ -63,12 +63,14 @@ extension ReplicaMachine {
         mastersTried += 1
         guard turn < followers.count, let port else {
             let addresses = leader.map { PeerAddress(host: $0.host, port: $0.quorumPort) }
+            master = learner.leader
             return actions.append(.link(.dial(.quorum, learner.leader, addresses)))
         }
         // Observers begin with different ones.
         let first = Int(truncatingIfNeeded: options.myID.rawValue & 0xFFFF)
         let follower = followers[(first + turn) % followers.count]
         let addresses = follower.addresses.map { PeerAddress(host: $0.host, port: port) }
+        master = follower.id
         actions.append(.link(.dial(.observers, follower.id, addresses)))
     }
 }

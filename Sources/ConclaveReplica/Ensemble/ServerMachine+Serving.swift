@@ -40,6 +40,9 @@ extension ServerMachine {
 
     /// What a leader judges changes of the ensemble by.
     package mutating func setEnsemble(_ view: EnsembleView) {
+        var view = view
+        // A change that has been made may still wait to be proposed.
+        if let made = preparer.ensemble?.lastSeen, made.version > view.lastSeen.version { view.lastSeen = made }
         if preparer.ensemble != view { preparer.ensemble = view }
     }
 

@@ -6,17 +6,26 @@ import ConclaveWire
 extension ServerMachine {
     /// Applies and answers everything up to a zxid, in order.
     mutating func commit(through zxid: Zxid) {
+        budget.answeredQueued()
+        let before = budget.total
         // Looking at the first where it stands would copy it.
         while let first = inFlight.popFirst() {
             guard first.zxid < zxid || first.isDue(committed: zxid, leadsThrough: leadsThrough) else {
                 return inFlight.prepend(first)
             }
+            // In an ensemble the leader and its learners commit in steps.
+            if budget.hasSpentTurn(since: before), role == .standalone {
+                uncommitted = zxid
+                return inFlight.prepend(first)
+            }
             switch first.work {
             case .apply(let proposal, let answer, let requester):
+                budget.spend(TurnBudget.transaction + proposal.body.count * TurnBudget.copiedByte)
                 let transaction = proposal.transaction
                 apply(transaction)
                 finish(requester, transaction, answer)
             case .replicate(let proposal):
+                budget.spend(TurnBudget.transaction + proposal.body.count * TurnBudget.copiedByte)
                 let transaction = proposal.transaction
                 apply(transaction)
                 finishReplicated(transaction)
@@ -88,6 +97,7 @@ extension ServerMachine {
     }
 
     mutating func finishBarrier(_ requester: InFlight.Requester, _ path: NodePath) {
+        budget.answeredQueued()
         guard case .request(let id, let xid, _, let received) = requester, let slot = answerable(id) else { return }
         reply(slot, xid: xid, received: received) { $0.writePath(path) }
         runWaiting(slot)

@@ -6,13 +6,18 @@ import ConclaveWire
 extension ServerMachine {
     func canProcess(_ slot: Int) -> Bool {
         guard slots[slot].output.count < Self.outputHighWaterBytes, !isThrottled else { return false }
+        switch slots[slot].delay {
+        case .none: break
+        case .untilTurn: return false
+        case .untilAnswered: return slots[slot].waiting.isEmpty
+        }
         return slots[slot].outstanding == 0 || inFlight.count + learner.awaitedCount < options.outstandingLimit
     }
 
     /// Works through the frames that a connection has sent, as far as limits allow.
     mutating func process(_ slot: Int) {
         while true {
-            guard canProcess(slot) else {
+            guard canProcess(slot) || pendingWord(slot) != nil && !slots[slot].isReadingPaused else {
                 hold(slot)
                 return pauseReading(slot)
             }
@@ -26,7 +31,14 @@ extension ServerMachine {
             case .established(let session):
                 do throws(FramingError) {
                     guard let range = try slots[slot].decoder.nextFrame() else { return }
+                    slots[slot].delay = .none
+                    guard admits(range, slot) else {
+                        slots[slot].decoder.putBack(range)
+                        return pauseReading(slot)
+                    }
+                    let before = budget.total
                     request(slot, session, frame: range, bytes: range.count)
+                    budget.charge(&slots[slot].share, since: before)
                 } catch {
                     guard case .tooLong(let length) = error, Int(length) <= Limits.passedOver.value else {
                         return close(slot, .badFrame("\(error)"))
@@ -45,6 +57,7 @@ extension ServerMachine {
         guard let header = try? RequestHeader(from: &reader) else {
             return close(slot, .badRequest("a frame of \(frame.count) bytes is too short for a header"))
         }
+        budget.spend(Self.cost(of: header.operation, bytes: frame.count))
         statistics.received += 1
         slots[slot].statistics.received += 1
         slots[slot].statistics.lastOperation = header.operation.shortName
@@ -52,8 +65,11 @@ extension ServerMachine {
             guard slots[slot].isAdmitted else { return refuseStranger(slot, header) }
             touch(slot, session)
         }
-        if header.xid != ReservedXid.ping { slots[slot].statistics.lastXid = Int64(header.xid) }
         let waited = release(slot, frameBytes: bytes)
+        if header.xid == ReservedXid.heartbeat, header.operation == .exists {
+            return replyFailure(slot, xid: header.xid, .noNode, received: now)
+        }
+        if header.xid != ReservedXid.ping { slots[slot].statistics.lastXid = Int64(header.xid) }
         guard !refusesLate(slot, header, waited: waited) else { return }
         guard bytes <= limit(of: header.operation) else { return refuse(slot, header, bytes: bytes) }
 

@@ -101,6 +101,7 @@ extension ServerMachine {
         if request.flag { try watch(request.path, in: reader.bytes, .child, slot) }
         let start = beginReply(slot, xid: header.xid)
         if header.operation == .getChildren2, let newest = NewestChildren.read(from: &reader) {
+            budget.spend(tree.childCount(of: node) * TurnBudget.child / 4)
             tree.writeChildNames(of: node, newest: Int(newest), into: &slots[slot].output)
         } else {
             childLists.write(childrenOf: node, in: tree, into: &slots[slot].output)
@@ -140,36 +141,42 @@ extension ServerMachine {
         _ slot: Int, _ header: RequestHeader, _ reader: inout ByteReader, _ received: Instant
     ) throws(ReadFailure) {
         guard case .multiRead(let parts) = try decode(header.operation, &reader) else { return }
-        var results: [MultiResult] = []
+        let start = beginReply(slot, xid: header.xid)
         var bytes = 0
         for part in parts {
-            guard bytes <= options.multiReadBytes else { throw ReadFailure(.marshallingError) }
-            let result: MultiResult
-            switch part {
-            case .getData(let path, _):
-                result = readable(path, slot) { node in
-                    bytes += tree.dataLength(of: node)
-                    return .data(tree.data(of: node), tree.stat(of: node))
-                }
-            case .getChildren(let path, _):
-                result = readable(path, slot) { node in
-                    let names = tree.childNames(of: node).map { String(decoding: $0, as: UTF8.self) }
-                    bytes += names.reduce(0) { $0 + $1.utf8.count + 4 }
-                    return .children(names)
-                }
-            default: throw ReadFailure(.marshallingError)
+            guard bytes <= options.multiReadBytes, let read = write(part, slot) else {
+                budget.spend(bytes * TurnBudget.copiedByte)
+                // With the memory that it has taken.
+                slots[slot].output.bytes = Array(slots[slot].output.bytes[..<(start - 4)])
+                throw ReadFailure(.marshallingError)
             }
-            results.append(result)
+            bytes += read
         }
-        reply(slot, xid: header.xid, received: received) { $0.writeMultiResults(results) }
+        slots[slot].output.writeMultiEnd()
+        endReply(slot, start, received: received)
     }
 
-    private func readable(
-        _ path: NodePath, _ slot: Int, _ body: (NodeIndex) -> MultiResult
-    ) -> MultiResult {
-        guard let node = tree.find(path) else { return .failed(.noNode) }
-        guard isAllowed(.read, node, slot) else { return .failed(.noAuth) }
-        return body(node)
+    /// Writes the answer to a part of a multiRead.
+    /// - Returns: how many bytes of data or names it has; `nil` if the part is no such read.
+    private mutating func write(_ part: ClientRequest, _ slot: Int) -> Int? {
+        let found: NodeIndex?
+        switch part {
+        case .getData(let path, _), .getChildren(let path, _): found = tree.find(path)
+        default: return nil
+        }
+        guard let node = found, isAllowed(.read, node, slot) else {
+            slots[slot].output.writeMultiFailure(found == nil ? .noNode : .noAuth)
+            return 0
+        }
+        MultiHeader(type: part.operation, isDone: false, error: .ok).encode(into: &slots[slot].output)
+        guard part.operation == .getData else {
+            let names = slots[slot].output.count + 4
+            childLists.write(childrenOf: node, in: tree, into: &slots[slot].output)
+            return slots[slot].output.count - names
+        }
+        tree.writeData(of: node, into: &slots[slot].output)
+        slots[slot].output.writeStat(tree.stat(of: node))
+        return tree.dataLength(of: node)
     }
 
     private mutating func getAllChildrenNumber(
@@ -187,6 +194,7 @@ extension ServerMachine {
     ) throws(ReadFailure) {
         guard case .getEphemerals(let prefix) = try decode(header.operation, &reader) else { return }
         var paths = tree.ephemerals(of: session)
+        budget.spend(paths.count * TurnBudget.ephemeral)
         let isWhitespace: (UInt8) -> Bool = { $0 <= UInt8(ascii: " ") }
         if let prefix, prefix != .root, !prefix.utf8.allSatisfy(isWhitespace) {
             paths = paths.filter { $0.utf8.starts(with: prefix.utf8) }

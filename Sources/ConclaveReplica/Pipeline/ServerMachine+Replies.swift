@@ -28,6 +28,7 @@ extension ServerMachine {
         statistics.latency.record(latency)
         statistics.recordResponse(bytes: slots[slot].output.count - start)
         metrics.responseBytes &+= statistics.lastResponseBytes
+        budget.spend(statistics.lastResponseBytes * TurnBudget.copiedByte)
         slots[slot].statistics.sent += 1
         slots[slot].statistics.latency.record(latency)
         slots[slot].statistics.lastLatencyMilliseconds = latency
@@ -68,6 +69,7 @@ extension ServerMachine {
         guard let slot = slotIndex[ConnectionID(rawValue: watcher)], slots[slot].phase != .closing else { return }
         slots[slot].output.writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
         metrics.eventSent(path)
+        budget.spend(TurnBudget.event)
         statistics.sent += 1
         slots[slot].statistics.sent += 1
         markDirty(slot)

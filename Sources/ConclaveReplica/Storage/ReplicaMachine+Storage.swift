@@ -13,7 +13,7 @@ extension ReplicaMachine {
             abandonSnapshot()
             guard choreCount == 0 else { return orders.popFirst() }
         }
-        switch storage.next(limit: rules.batchLimit) {
+        switch storage.next(limit: rules.batchLimit, now: now) {
         case .batch(let batch): return .append(batch)
         case .step(let step): begin(step)
         case nil: return nil

@@ -32,6 +32,8 @@ package struct StorageQueue: Sendable {
     /// How many steps change the history, the one under way included.
     private var changes = 0
     private var isChanging = false
+    /// When storage was given the short write that it is busy with; `nil` if there is none.
+    private(set) var writesSince: Instant?
 
     /// Everything is done.
     var isIdle: Bool { !isBusy && waiting.isEmpty }
@@ -51,9 +53,10 @@ package struct StorageQueue: Sendable {
 
     /// - Parameter limit: how many transactions go with one sync at the most, unless so many have piled up that a slow disk would never
     ///   catch up.
-    mutating func next(limit: Int) -> Next? {
+    mutating func next(limit: Int, now: Instant) -> Next? {
         guard !isBusy, let first = waiting.first else { return nil }
         isBusy = true
+        if !first.changesHistory { writesSince = now }
         guard case .append = first else {
             _ = waiting.popFirst()
             isChanging = first.changesHistory
@@ -75,7 +78,6 @@ package struct StorageQueue: Sendable {
     /// Storage has done what it was given.
     mutating func done() {
         if isChanging { changes -= 1 }
-        isChanging = false
-        isBusy = false
+        (isChanging, isBusy, writesSince) = (false, false, nil)
     }
 }

@@ -180,6 +180,7 @@ extension ServerConfiguration {
         options.maximumSessionTimeoutMilliseconds = Int64(sessionTimeoutMilliseconds.upperBound)
         options.sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: ensemble?.extraPacketBytes)
         options.outstandingLimit = outstandingRequestLimit
+        options.turnNanoseconds = TurnBudget.defaultNanoseconds
         options.sessionLimit = maximumSessions
         options.requestsInProgress = requestsInProgress
         options.longestWaitMilliseconds = Int64(longestWaitMilliseconds)

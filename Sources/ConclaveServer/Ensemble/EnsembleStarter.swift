@@ -57,9 +57,10 @@ enum EnsembleStarter {
         _ data: OpenedData
     ) -> ReplicaMachine {
         let epochs = data.found.epochs
-        let options = ensemble.options(
+        var options = ensemble.options(
             as: id, tickMilliseconds: configuration.tickTimeMilliseconds,
             maximumFrameBytes: configuration.maximumFrameBytes)
+        options.settings = MemberSettings(options, server.options)
         return ReplicaMachine(
             options: options, configuration: ensemble.configuration, pending: ensemble.pending,
             role: ensemble.me?.role ?? ensemble.expectedRole ?? .participant,

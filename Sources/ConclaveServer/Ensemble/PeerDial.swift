@@ -15,6 +15,9 @@ import ConclaveTransport
 final class PeerDial {
     typealias Found = (socket: Socket, address: SocketAddress, host: String)
 
+    /// Why no address has answered.
+    struct Failure: Error { let reason: String }
+
     /// How long an address has for itself.
     static let headStartMilliseconds: Int64 = 250
 
@@ -22,7 +25,7 @@ final class PeerDial {
     private let timeoutMilliseconds: Int64
     private let isAllowed: (SocketAddress) -> Bool
     /// `nil` once it has been called.
-    private var completion: ((Found?) -> Void)?
+    private var completion: ((Result<Found, Failure>) -> Void)?
     /// Names that are being looked up.
     private var unresolvedCount = 0
     private var waiting: [SocketAddress] = []
@@ -30,14 +33,15 @@ final class PeerDial {
     private var hosts: [SocketAddress: String] = [:]
     private var underWay: [SocketAddress: Connector] = [:]
     private var timer: TimerToken?
+    private var reasons: Set<String> = []
 
     /// - Parameters:
     ///   - timeoutMilliseconds: how long an address may take.
     ///   - isAllowed: asked before an address is tried, and again when it has answered.
-    ///   - completion: gets the connection, or `nil` when no address is left. Never called from within ``start(_:)``.
+    ///   - completion: gets the connection, or the reasons when no address is left. Never called from within ``start(_:)``.
     init(
         loop: EventLoop, timeoutMilliseconds: Int64, isAllowed: @escaping (SocketAddress) -> Bool,
-        completion: @escaping (Found?) -> Void
+        completion: @escaping (Result<Found, Failure>) -> Void
     ) {
         self.loop = loop
         self.timeoutMilliseconds = timeoutMilliseconds
@@ -51,15 +55,15 @@ final class PeerDial {
             guard let port = UInt16(exactly: port) else { continue }
             unresolvedCount += 1
             Resolver.resolveAside(host: host, port: port) { result in
-                // A name that leads nowhere is as good as an address that does not answer.
-                let found = (try? result.get()) ?? []
-                loop.submit { dial.withValue { $0.resolved(host, to: found) } }
+                loop.submit { dial.withValue { $0.resolved(host, result) } }
             }
         }
         if unresolvedCount == 0 { loop.schedule(at: loop.now) { self.tryNext() } }
     }
 
-    private func resolved(_ host: String, to found: [SocketAddress]) {
+    private func resolved(_ host: String, _ result: Result<[SocketAddress], Resolver.Failure>) {
+        if case .failure(let failure) = result { reasons.insert("cannot resolve \(failure)") }
+        let found = (try? result.get()) ?? []
         for address in found where hosts[address] == nil { hosts[address] = host }
         unresolvedCount -= 1
         for address in found where underWay[address] == nil && !waiting.contains(address) { waiting.append(address) }
@@ -83,26 +87,30 @@ final class PeerDial {
             }
             return
         }
-        if underWay.isEmpty, unresolvedCount == 0 { end(nil) }
+        guard underWay.isEmpty, unresolvedCount == 0 else { return }
+        end(
+            .failure(Failure(reason: reasons.isEmpty ? "no address to dial" : reasons.sorted().joined(separator: "; ")))
+        )
     }
 
     private func tried(_ address: SocketAddress, _ result: Result<Socket, SystemError>) {
         underWay[address] = nil
+        if case .failure(let error) = result { reasons.insert(error.description) }
         guard case .success(let socket) = result else { return tryNext() }
         guard isAllowed(address) else {
             socket.close()
             return tryNext()
         }
-        end((socket, address, hosts[address] ?? address.host))
+        end(.success((socket, address, hosts[address] ?? address.host)))
     }
 
-    private func end(_ found: Found?) {
+    private func end(_ outcome: Result<Found, Failure>) {
         if let timer { loop.cancel(timer) }
         timer = nil
         for connector in underWay.values { connector.cancel() }
         underWay = [:]
         let completion = completion
         self.completion = nil
-        completion?(found)
+        completion?(outcome)
     }
 }

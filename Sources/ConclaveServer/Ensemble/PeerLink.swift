@@ -1,4 +1,5 @@
 import ConclaveConsensus
+import ConclaveCore
 import ConclaveReplica
 import ConclaveTLS
 import ConclaveTransport
@@ -19,6 +20,8 @@ final class PeerLink: ConnectionDelegate {
     let port: PeerPort
     let tls: TLSEngine?
     var stage = Stage.open
+    /// Whom this server has dialled.
+    var server: ServerID?
     /// What was sent since somebody last looked whether it has left.
     var unnoticedBytes = 0
     private weak let network: PeerNetwork?
@@ -31,6 +34,9 @@ final class PeerLink: ConnectionDelegate {
         self.tls = tls
         self.network = network
     }
+
+    /// How a complaint about it begins.
+    var notReached: String { "cannot talk to " + (server.map { "server \($0)" } ?? "a server") }
 
     /// Whether the machine has heard of it.
     var isKnown: Bool {

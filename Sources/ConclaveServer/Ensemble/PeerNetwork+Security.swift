@@ -75,33 +75,35 @@ extension PeerNetwork {
 
     // MARK: Dialling
 
-    /// - Parameter completion: gets `nil` if there is no connection.
-    func secure(dialled found: PeerDial.Found, _ port: PeerPort, _ completion: @escaping (LinkID?) -> Void) {
+    func secure(dialled found: PeerDial.Found, _ port: PeerPort, of server: ServerID) {
         guard security.settings.dialsWithTLS, let source = security.tls else {
-            return completion(logIn(found, port, nil))
+            return logIn(found, port, of: server, nil)
         }
         TLSHandshake.dial(
             on: loop, found.socket, host: found.host, port: Int(found.address.port), source.context,
             timeoutMilliseconds: connectTimeoutMilliseconds
         ) { [self] outcome in
-            if case .open(_, let tls?) = outcome { return completion(logIn(found, port, tls)) }
-            if case .failed(let error) = outcome { complain(Self.notReached, found.address, error.description) }
-            completion(nil)
+            switch outcome {
+            case .open(_, let tls?): logIn(found, port, of: server, tls)
+            case .failed(let error): tell(.dialFailed(port, server, reason: error.description))
+            case .open, .left: tell(.dialFailed(port, server, reason: "the connection was closed in the TLS handshake"))
+            }
         }
     }
 
-    private func logIn(_ found: PeerDial.Found, _ port: PeerPort, _ tls: TLSEngine?) -> LinkID? {
-        guard let link = open(found.socket, found.address, port, tls) else { return nil }
+    private func logIn(_ found: PeerDial.Found, _ port: PeerPort, of server: ServerID, _ tls: TLSEngine?) {
+        guard let link = open(found.socket, found.address, port, tls) else {
+            return tell(.dialFailed(port, server, reason: "the connection cannot be used"))
+        }
+        link.server = server
         if let own = security.own {
             link.stage = .loggingIn(PeerLogin(port, conversation(link), as: own), closesThen: false)
             limitTime(of: link)
         }
-        return link.id
+        tell(.dialled(port, server, link.id))
     }
 
     // MARK: Both
-
-    static let notReached = "cannot talk to a server"
 
     /// Bytes on a connection that is not open yet.
     func negotiate(_ span: Span<UInt8>, _ link: PeerLink) {
@@ -121,7 +123,7 @@ extension PeerNetwork {
             switch progress {
             case .goingOn: link.stage = .loggingIn(login, closesThen: closesThen)
             case .failed(let reason):
-                complain(Self.notReached, link.connection.peerAddress, "SASL: " + reason)
+                complain(link.notReached, link.connection.peerAddress, "SASL: " + reason)
                 link.connection.close()
             case .done(let rest):
                 link.stage = .open

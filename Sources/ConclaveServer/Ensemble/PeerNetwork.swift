@@ -33,7 +33,10 @@ final class PeerNetwork {
     let handshakes: TLSAcceptor
     /// Connections that have come to the gate, the oldest first.
     var strangers: [PeerLink] = []
-    private var complaints = NoteBudget()
+    /// By what is said and the host that it is about.
+    private var complaints = PeerComplaints<String>()
+    /// Strangers can come from any number of hosts.
+    private var notes = NoteBudget()
     private var listeners: [Listener] = []
     private var links: [LinkID: PeerLink] = [:]
     /// Connections whose output is about to be looked at.
@@ -177,9 +180,11 @@ final class PeerNetwork {
         PeerDial(
             loop: loop, timeoutMilliseconds: connectTimeoutMilliseconds,
             isAllowed: { [self] in !isClosed && !severed.contains($0.port) },
-            completion: { [self] found in
-                guard let found else { return tell(.dialled(port, server, nil)) }
-                secure(dialled: found, port) { self.tell(.dialled(port, server, $0)) }
+            completion: { [self] outcome in
+                switch outcome {
+                case .success(let found): secure(dialled: found, port, of: server)
+                case .failure(let failure): tell(.dialFailed(port, server, reason: failure.reason))
+                }
             }
         ).start(addresses.map { ($0.host, $0.port) })
     }
@@ -230,7 +235,7 @@ final class PeerNetwork {
     }
 
     func closed(_ link: PeerLink, _ reason: ConclaveTransport.CloseReason) {
-        if case .tlsFailed(let text) = reason { complain(Self.notReached, link.connection.peerAddress, text) }
+        if case .tlsFailed(let text) = reason { complain(link.notReached, link.connection.peerAddress, text) }
         guard links.removeValue(forKey: link.id) != nil, link.isKnown else { return }
         tell(.closed(link.id, link.port))
     }
@@ -238,7 +243,9 @@ final class PeerNetwork {
     func tell(_ event: ReplicaEvent) { delegate?.peerEvent(event) }
 
     func complain(_ what: String, _ peer: SocketAddress?, _ reason: String) {
-        guard !isClosed, complaints.allows(now: loop.now) else { return }
+        guard !isClosed, complaints.occurred("\(what) \(peer?.host ?? "")", reason, now: loop.now),
+            notes.allows(now: loop.now)
+        else { return }
         delegate?.peerNote(.warning, "\(what) at \(peer?.description ?? "an unknown address"): \(reason)")
     }
 }

@@ -1,9 +1,15 @@
 import ConclaveCore
 
 /// The servers in the order in which they are tried: shuffled once, then round and round.
-package struct HostList: Equatable, Sendable {
+package struct HostList: Sendable {
     private let hosts: [HostAddress]
     private var next = 0
+    /// What is handed out next, out of turn.
+    private var chosen: Int?
+    /// A server that was found to hang, and until when it is passed over.
+    private var avoided: (index: Int, until: Instant)?
+
+    private static let avoidedMilliseconds: Int64 = 30_000
 
     /// `hosts` must not be empty. The shuffle spreads clients over the servers.
     package init(_ hosts: [HostAddress], using random: inout SeededRandom) {
@@ -22,6 +28,22 @@ package struct HostList: Equatable, Sendable {
         return hosts[next]
     }
 
+    /// The same, but a server that has hung lately has no turn in the first round of a search.
+    mutating func takeNext(isFirstRound: Bool, now: Instant) -> HostAddress {
+        if let index = chosen.take() { next = index }
+        if let avoided, avoided.index == next, isFirstRound, now < avoided.until { _ = takeNext() }
+        return takeNext()
+    }
+
+    /// The current server hangs, and `host` is handed out next.
+    mutating func replace(with host: HostAddress, now: Instant) {
+        avoided = ((next + hosts.count - 1) % hosts.count, now.advanced(byMilliseconds: Self.avoidedMilliseconds))
+        chosen = hosts.firstIndex(of: host)
+    }
+
+    /// The current server has given a session.
+    mutating func trustCurrent() { if avoided.map({ hosts[$0.index] }) == current { avoided = nil } }
+
     /// The server so many steps after the current one, without moving on; `nil` when that is the current one again.
     package func other(_ steps: Int) -> HostAddress? {
         let steps = steps % hosts.count
@@ -30,6 +52,8 @@ package struct HostList: Equatable, Sendable {
 
     /// Makes `host` the one that is handed out next.
     package mutating func prefer(_ host: HostAddress) {
-        if let index = hosts.firstIndex(of: host) { next = index }
+        guard let index = hosts.firstIndex(of: host) else { return }
+        next = index
+        if avoided?.index == index { avoided = nil }
     }
 }

@@ -20,6 +20,9 @@ package enum SessionAction: Equatable, Sendable {
     case holdLapsed
     /// Ask a host with the word `isro` whether it has a quorum, and report with `probed`.
     case probe(HostAddress)
+    /// Send the same word to a host, at its addresses besides the present one, and report any answer with `checked`. For `nil` send it
+    /// to the present address; there a close is an answer, too. Nothing else is reported.
+    case check(id: UInt32, HostAddress?)
     /// Have Kerberos take a step, aside from the loop, and report with `stepped`. The first token is empty.
     case kerberos(link: UInt32, host: String, token: [UInt8])
 }

@@ -19,7 +19,8 @@ extension SessionMachine {
     /// The host of an attempt has so many addresses.
     package mutating func resolved(_ attempt: UInt32, addresses count: Int, now: Instant) {
         guard attempt == self.attempt, case .resolving = phase else { return }
-        addresses = (0..<max(count, 0)).shuffled(using: &random)
+        addressCount = max(count, 0)
+        addresses = (0..<addressCount).shuffled(using: &random)
         tryNextAddress(now: now)
     }
 
@@ -83,7 +84,7 @@ extension SessionMachine {
     mutating func beginAttempt(now: Instant) {
         attempt &+= 1
         phase = .resolving(deadline: now.advanced(byMilliseconds: attemptMilliseconds))
-        let host = hosts.takeNext()
+        let host = hosts.takeNext(isFirstRound: !hasTriedAllHosts, now: now)
         tell(.connecting, host)
         actions.append(.resolve(attempt: attempt, host))
     }
@@ -92,10 +93,13 @@ extension SessionMachine {
         guard let address = addresses.popLast() else { return attemptFailed(now: now) }
         link &+= 1
         phase = .connecting(deadline: now.advanced(byMilliseconds: attemptMilliseconds))
+        self.address = address
         actions.append(.connect(link: link, address: address))
+        watchForHang(now: now)
     }
 
     mutating func attemptFailed(now: Instant) {
+        hangs.stop()
         // The first round through all servers begins behind that attempt.
         if !isReturning { backOff.failed() }
         isReturning = false
@@ -149,6 +153,8 @@ extension SessionMachine {
             isTimeoutSettled ? min(timeoutMilliseconds, response.timeoutMilliseconds) : response.timeoutMilliseconds
         hold.connected(timeoutMilliseconds: timeoutMilliseconds)
         isReadOnly = readOnly
+        hangs.established(askedAt: sentAt, now: now)
+        hosts.trustCurrent()
         phase = .established(since: now)
         decoder.maximumBytes = options.maximumAnswerBytes
         addresses = []
@@ -232,7 +238,7 @@ extension SessionMachine {
         if let longest { self.silentLimit.closed(on: longest.bytes, sentAt: longest.sentAt, now: now) }
         if byServer, wasArming { watchChunkBytes = max(watchChunkBytes / 2, WatchChunks.shortestBytes) }
         watches.connectionLost()
-        waitOrBegin(now: now)
+        if addresses.isEmpty { waitOrBegin(now: now) } else { tryNextAddress(now: now) }
     }
 
     private mutating func clearConnection() {
@@ -245,6 +251,7 @@ extension SessionMachine {
         isReadOnly = false
         confirmation = .none
         probe.stop()
+        hangs.stop()
         authentication.connectionLost()
     }
 

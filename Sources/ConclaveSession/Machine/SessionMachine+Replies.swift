@@ -5,12 +5,23 @@ extension SessionMachine {
     /// Bytes came in on a connection.
     package mutating func received(_ link: UInt32, _ bytes: Span<UInt8>, now: Instant) {
         guard link == self.link, isListening else { return }
-        lastReceivedAt = now
-        if case .established = phase { lastHeardAt = now }
+        hangs.heard(now: now)
         decoder.append(bytes)
+        // A heartbeat shows that the server runs, not that it gets anywhere: one that answers nothing else is given up as before.
+        if !isHeartbeat(bytes) {
+            lastReceivedAt = now
+            if case .established = phase { lastHeardAt = now }
+        }
         // A frame may end the connection, and with it the rest of the bytes.
         while link == self.link, isListening, takeFrame(now: now) {}
         decoder.releaseLongBuffer()
+    }
+
+    /// Whether the bytes are the answer to a heartbeat and nothing else: a length, and a header with its xid.
+    private func isHeartbeat(_ bytes: Span<UInt8>) -> Bool {
+        guard bytes.count < 64, bytes.count == decoder.pendingBytes else { return false }
+        var reader = ByteReader(decoder.buffer, in: (decoder.buffer.count - bytes.count)..<decoder.buffer.count)
+        return (try? reader.readInt32()) == Int32(bytes.count - 4) && (try? reader.readInt32()) == ReservedXid.heartbeat
     }
 
     /// - Returns: false if more bytes are needed.
@@ -68,6 +79,8 @@ extension SessionMachine {
             case ReservedXid.auth: authenticationAnswered(header, reader, now: now)
             case ReservedXid.setWatches: setWatchesAnswered(header, reader, now: now)
             case ReservedXid.confirmation: confirmationAnswered(header, reader, now: now)
+            case ReservedXid.heartbeat:
+                if !hangs.heartbeatAnswered(now: now) { breakConnection("unexpected heartbeat reply", now: now) }
             default: answered(header, &reader, tooLong: nil, now: now)
             }
         } catch {
@@ -91,6 +104,8 @@ extension SessionMachine {
             return breakConnection("reply out of order: found xid \(header.xid), expected \(expected)", now: now)
         }
         saw(header.zxid)
+        hasBeenAnswered = true
+        hangs.answered(sentAt: request.sentAt, now: now)
         if header.error == .badArguments, let refusal = SizeRefusal(header, reader) {
             return refused(request, refusal, now: now)
         }
@@ -199,6 +214,7 @@ extension SessionMachine {
     private mutating func pingAnswered(_ header: ReplyHeader, now: Instant) {
         guard !pings.isEmpty else { return breakConnection("unexpected ping reply", now: now) }
         let sentAt = pings.removeFirst()
+        hasBeenAnswered = true
         // An answer proves nothing if it says that the session is ending.
         guard header.error == .ok else {
             guard header.error == .sessionExpired else { return }

@@ -77,6 +77,7 @@ extension SessionMachine {
             // Bounded: nobody waits longer for a server that does not answer.
             phase = .closing(deadline: now.advanced(byMilliseconds: min(readTimeoutMilliseconds, 3_000)))
             hold.end()
+            hangs.stop()
             write(.closeSession, number: takeRequestID().rawValue, for: .close, nil, now: now)
         case .closing, .over: break
         }

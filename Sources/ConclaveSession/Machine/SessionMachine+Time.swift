@@ -22,7 +22,7 @@ extension SessionMachine {
 
     /// When the machine wants to be told the time again; nothing to wait for is the distant future.
     package var nextDeadline: Instant {
-        var next = phaseDeadline
+        var next = min(phaseDeadline, hangs.deadline)
         if case .over = phase { return next }
         if let deadline = searchDeadline { next = min(next, deadline) }
         if let deadline = queueDeadline { next = min(next, deadline) }
@@ -93,6 +93,7 @@ extension SessionMachine {
             }
         case .established: tickEstablished(now: now)
         }
+        tickHangs(now: now)
         tickSearch(now: now)
         tickQueue(now: now)
         if hold.validUntil > lapseReported, now >= hold.validUntil {

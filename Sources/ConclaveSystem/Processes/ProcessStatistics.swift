@@ -93,11 +93,19 @@ package struct ProcessStatistics: Equatable, Sendable {
         secondNumber(in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
     }
 
-    /// For how long the calling thread has been ready and not run. Only Linux tells.
+    /// For how long the calling thread has been ready and not run, less the CPU time of the process's other threads. Only Linux tells.
+    ///
+    /// Under a container's CPU limit a thread waits because the others have used the quota, and another server would do no better.
     ///
     /// Source: Linux, Documentation/scheduler/sched-stats.rst.
     package static func threadWaitMilliseconds() -> Int64? {
-        secondNumber(in: "/proc/thread-self/schedstat").map { $0 / 1_000_000 }
+        guard let waited = secondNumber(in: "/proc/thread-self/schedstat") else { return nil }
+        func nanoseconds(_ clock: clockid_t) -> Int64 {
+            var time = timespec()
+            clock_gettime(clock, &time)
+            return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+        }
+        return (waited - nanoseconds(CLOCK_PROCESS_CPUTIME_ID) + nanoseconds(CLOCK_THREAD_CPUTIME_ID)) / 1_000_000
     }
 
     private static func secondNumber(in path: String) -> Int64? {

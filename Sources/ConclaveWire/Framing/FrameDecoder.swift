@@ -88,6 +88,9 @@ package struct FrameDecoder: Sendable {
         return start..<next
     }
 
+    /// Takes back the frame that ``nextFrame()`` has just handed out: it is the next one again.
+    package mutating func putBack(_ frame: Range<Int>) { next = frame.lowerBound - 4 }
+
     /// Gives the space of a long frame back as soon as the frame has been handed out and read. Ranges handed out before are
     /// void afterwards.
     ///

@@ -24,6 +24,7 @@ extension WorkloadClient {
                 return
             }
             guard asked.count < depthLimit else { return }
+            if world.options.physics != nil, world.random.chance(perMille: 8) { return flood(&world) }
             let (request, watches) = draw(&world)
             submit(request, watches: watches, &world)
         case .asked:
@@ -43,7 +44,8 @@ extension WorkloadClient {
 
     private mutating func value(_ world: inout World) -> Int64 {
         sequence += 1
-        return Int64(world.process) << 32 | sequence
+        let isLarge = world.options.physics != nil && world.random.chance(perMille: 80)
+        return Int64(world.process) << 32 | sequence | (isLarge ? Self.largeValue : 0)
     }
 
     private mutating func draw(_ world: inout World) -> (TreeRequest, watches: Bool) {
@@ -149,7 +151,7 @@ extension WorkloadClient {
         if let stretch { return stretch.data(value) }
         var writer = ByteWriter()
         writer.writeInt64(value)
-        return writer.bytes
+        return value & Self.largeValue == 0 ? writer.bytes : writer.bytes + Self.padding
     }
 
     // MARK: Answers

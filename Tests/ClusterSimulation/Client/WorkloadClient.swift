@@ -61,6 +61,7 @@ package struct WorkloadClient: SimulatedClient {
     var isEstablished = false
     var link: Link?
     var linkNumber: UInt32 = 0
+    var checks = ServerChecks()
     var hosts: [HostAddress] = []
     var host = 0
     /// A second look at what arrives, for the zxids of answers.
@@ -96,11 +97,14 @@ package struct WorkloadClient: SimulatedClient {
     package init(_ setup: Setup, world: inout World) {
         planted = setup.planted
         usesLasting = Self.usesLastingWatches(world)
-        paceMilliseconds = world.random.magnitude(1...100)
+        let hasPhysics = world.options.physics != nil
+        paceMilliseconds = world.random.magnitude(hasPhysics ? 80...2_000 : 1...100)
         depthLimit = Int(world.random.magnitude(1...16))
         var options = SessionOptions()
         options.timeoutMilliseconds = Int32(world.random.between(400...4_000))
         options.connectTimeoutMilliseconds = 10_000
+        if hasPhysics { options = SessionOptions() }
+        options.tellsEvents = hasPhysics
         stretch = setup.triesLimits ? Stretch(&world) : nil
         options.credentials = stretch?.credentials ?? []
         self.options = options
@@ -157,6 +161,7 @@ package struct WorkloadClient: SimulatedClient {
     // MARK: Links
 
     package mutating func dialled(_ link: Link, world: inout World) {
+        if checks.has(link) { checks.dialled(link, &world) }
         guard link == self.link else { return }
         replies = FrameDecoder()
         isGreeted = false
@@ -169,17 +174,21 @@ package struct WorkloadClient: SimulatedClient {
     package mutating func dialFailed(_ link: Link, world: inout World) { closed(link, world: &world) }
 
     package mutating func closed(_ link: Link, world: inout World) {
-        guard link == self.link else { return }
+        guard link == self.link else { return endCheck(link, wasAnswered: false, &world) }
         self.link = nil
         machine.connectionLost(linkNumber, reason: "closed", now: world.now)
         act(&world)
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
-        guard link == self.link else { return }
+        guard link == self.link else { return endCheck(link, wasAnswered: true, &world) }
         note(bytes, &world)
         machine.received(linkNumber, bytes, now: world.now)
         act(&world)
+    }
+
+    private mutating func endCheck(_ link: Link, wasAnswered: Bool, _ world: inout World) {
+        if let id = checks.ended(link, wasAnswered: wasAnswered, &world) { machine.checked(id, now: world.now) }
     }
 
     /// Keeps the zxids of answers, which the machine does not tell.
@@ -211,6 +220,7 @@ package struct WorkloadClient: SimulatedClient {
             for action in taken { perform(action, &world) }
         }
         send(&world)
+        judgeEvents(&world)
         if isOver {
             isOver = false
             return begin(&world)
@@ -246,6 +256,7 @@ package struct WorkloadClient: SimulatedClient {
                 record.end(watch: watch.record, moment: world.moment())
             }
         case .changed(let status): changed(status, &world)
+        case .check(let id, let other): checks.begin(id, other, present: host, &world)
         case .holdLapsed, .probe, .kerberos: break
         }
     }

@@ -30,6 +30,7 @@ final class ServerStates {
             (cluster.hasDefaultUpkeep, cluster.snapshotEvery, cluster.shortagePerMille) = (true, 1_000, 0)
             (cluster.commitLogCount, cluster.containerMilliseconds) = (100, 600_000)
             (cluster.burstBytes, cluster.sliceBytes) = (4_096, 4_096)
+            (cluster.sendsPulses, cluster.turnNanoseconds, cluster.sendWindowBytes) = (false, nil, .max)
             cluster.forceSnapshotSync = bounds.sendsSnapshots
         }
         all = (0..<bounds.servers).map { State(Bench(process: $0)) }

@@ -193,7 +193,8 @@ final class OperatedEnsemble {
                 other.replica?.handle(.accepted(link, port), at: moment)
                 id = link
             }
-            server.replica?.handle(.dialled(port, other.id, id), at: moment)
+            server.replica?.handle(
+                id.map { .dialled(port, other.id, $0) } ?? .dialFailed(port, other.id, reason: "no answer"), at: moment)
             serve(other)
         }
     }

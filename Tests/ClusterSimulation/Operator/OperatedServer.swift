@@ -99,6 +99,7 @@ final class OperatedServer {
         (options.tickMilliseconds, options.commitLogCount) = (OperatorRun.tickMilliseconds, settings.commitLogCount)
         (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (1_600, 20)
         options.snapshotSizeFactor = settings.snapshotSizeFactor
+        options.settings = MemberSettings(options, server.options)
         let members = list.map {
             EnsembleMember(
                 id: $0, addresses: [.init(host: "s\($0)", quorumPort: 1, electionPort: 2)], role: .participant)

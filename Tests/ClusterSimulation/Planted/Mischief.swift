@@ -51,7 +51,7 @@ extension ReplicaServer {
         let concerned: Bool
         switch planted {
         case .commitsAtOnce, .changesProposals, .revivesSessions: concerned = !toLeader
-        case .forwardsTwice, .electsTheStale, .tellsLongerTimeout: concerned = toLeader
+        case .forwardsTwice, .electsTheStale, .tellsLongerTimeout, .givesNoSignOfLife: concerned = toLeader
         default: concerned = false
         }
         guard concerned else { return bytes }
@@ -69,6 +69,7 @@ extension ReplicaServer {
         switch (planted, packet.kind) {
         case (.commitsAtOnce, .proposal): return [packet, QuorumPacket(.commit, zxid: packet.zxid)]
         case (.commitsAtOnce, .commit): return []
+        case (.givesNoSignOfLife, .ping) where packet.zxid == QuorumPacket.noZxid: return []
         case (.changesProposals, .proposal):
             guard mischief.onceIn(50), var body = packet.data, body.count > 40 else { break }
             // The leader's clock, which is the same for everybody.

@@ -79,4 +79,13 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     // Lost disks; found by runs that have them (`simulate --damage`).
     /// A server whose disk was replaced votes at once.
     case votesWithEmptyDisk
+
+    // Needless elections; found by runs with physics (`simulate --profile physics`).
+    /// A server works through all that a client has sent before it does anything else.
+    case worksWithoutBudget
+    /// A follower says nothing while a long packet arrives.
+    case givesNoSignOfLife
+
+    /// Whether it shows only with physics.
+    package var needsPhysics: Bool { self == .worksWithoutBudget || self == .givesNoSignOfLife }
 }

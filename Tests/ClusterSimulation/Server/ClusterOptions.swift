@@ -3,6 +3,7 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
+import ConclaveWire
 
 /// What the servers of one run are set to: limits so small that everything happens within seconds, different for each seed.
 struct ClusterOptions: Sendable {
@@ -16,7 +17,7 @@ struct ClusterOptions: Sendable {
     var snapshotEvery: Int
     /// Of each server, by number: one that sends snapshots may be followed by one that sends logs.
     let snapshotSizeFactors: [Double]
-    let diskBacklogBytes: Int
+    var diskBacklogBytes: Int
     var burstBytes: Int
     var sliceBytes: Int
     let historyBytes: Int
@@ -37,6 +38,13 @@ struct ClusterOptions: Sendable {
     var hasDefaultUpkeep: Bool
     /// The server that knows nothing of heartbeats and leases, like one of Apache's; in most runs there is none of that number.
     let plainServer: Int64
+    /// Servers have the default settings.
+    let hasPhysics: Bool
+    /// They send pulses, but for the plain one.
+    var sendsPulses = true
+    /// Small enough that a few requests fill them; `nil` for no limit.
+    var turnNanoseconds: Int?
+    var sendWindowBytes: Int
     /// Of the one server that has these options, until it stops.
     var timing = ServerTiming()
     // No seed draws these; see ``ReplicaServer/Setup/adjust``.
@@ -73,7 +81,18 @@ struct ClusterOptions: Sendable {
         leaseMilliseconds = later.chance(perMille: 150) ? 0 : later.magnitude(10...200)
         triesLeases = Self.triesLeases(options)
         hasDefaultUpkeep = later.chance(perMille: 300)
-        plainServer = later.between(1...20)
+        hasPhysics = options.physics != nil
+        plainServer = hasPhysics ? 0 : later.between(1...20)
+        turnNanoseconds = Int(later.magnitude(5_000...Int64(TurnBudget.defaultNanoseconds)))
+        sendWindowBytes = Int(later.magnitude(100...1 << 20))
+        if hasPhysics {
+            timing.tickMilliseconds = 2_000
+            (leaderTimeoutMilliseconds, leaseMilliseconds, shortagePerMille) = (800, 20, 0)
+            (diskBacklogBytes, burstBytes, sliceBytes) = (2 << 20, 32 << 10, 8 << 10)
+            (hasDefaultUpkeep, containerMilliseconds) = (true, 60_000)
+            turnNanoseconds = TurnBudget.defaultNanoseconds / Physics.scale
+            sendWindowBytes = EnsembleOptions(myID: 1).sendWindowBytes / Physics.scale
+        }
         guard triesLimits else {
             sizes = [SizeLimits](repeating: SizeLimits(), count: options.servers)
             return
@@ -98,7 +117,7 @@ struct ClusterOptions: Sendable {
 
     /// In every eighth run nothing but the end of its lease keeps a leader from old answers. It has no heartbeats to step down by,
     /// and more patience than its followers. And only one client writes: a sync waits for the writes under way.
-    static func triesLeases(_ options: SimulationOptions) -> Bool { options.seed % 8 == 7 }
+    static func triesLeases(_ options: SimulationOptions) -> Bool { options.seed % 8 == 7 && options.physics == nil }
 
     /// What every server takes.
     var shortestLimit: Int { sizes.map(\.requestBytes).min() ?? 0 }
@@ -181,8 +200,12 @@ struct ClusterOptions: Sendable {
         options.forceSnapshotSync = forceSnapshotSync
         options.learnerBurstBytes = burstBytes
         options.diskBacklogBytes = diskBacklogBytes
-        options.connectTimeoutMilliseconds = 1_000
+        if !hasPhysics { options.connectTimeoutMilliseconds = 1_000 }
         options.observerPort = followersServeObservers ? Self.observerPort : nil
+        options.sendWindowBytes = sendWindowBytes
+        if sendsPulses, id.rawValue != plainServer {
+            options.settings = MemberSettings(options, server(id, hashSeed: 0))
+        }
         return options
     }
 
@@ -195,6 +218,7 @@ struct ClusterOptions: Sendable {
         options.hashSeed = hashSeed
         if resizes { (options.reconfigEnabled, options.superDigest) = (true, Resizer.digest) }
         options.readOnlyMode = readOnlyMode
+        options.turnNanoseconds = turnNanoseconds
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
         return options

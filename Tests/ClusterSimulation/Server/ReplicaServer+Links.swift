@@ -21,7 +21,7 @@ extension ReplicaServer {
         }
         // The bug: nobody tells the machine, which goes on waiting.
         if planted != .givesUpDialling || peer.port != .election {
-            replica?.handle(.dialled(peer.port, server, nil), at: Self.moment(world, planted))
+            replica?.handle(.dialFailed(peer.port, server, reason: "no answer"), at: Self.moment(world, planted))
         }
         work(&world)
     }
@@ -139,7 +139,11 @@ extension ReplicaServer {
                     ungreeted.remove(connection)
                     blocked.removeAll { $0 == connection }
                     replica?.server.connectionClosed(connection, at: Self.moment(world, planted))
-                case .pauseReading, .resumeReading, .command: break
+                case .command(_, let connection):
+                    guard let link = clients[connection] else { continue }
+                    world.send(Array("rw".utf8), on: link)
+                    replica?.server.answer("", to: connection)
+                case .pauseReading, .resumeReading: break
                 case .note(let event): observe(event, &world)
                 }
             }

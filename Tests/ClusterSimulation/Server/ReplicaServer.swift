@@ -80,6 +80,8 @@ package struct ReplicaServer: SimulatedServer {
     var acknowledging = QuorumPacketDecoder()
     /// Something was done for clients that may have given the node work.
     var hasClientWork = false
+    /// How much of the machine's work has taken its time.
+    var worked = 0
     let triesLimits: Bool
     var mischief = Mischief()
     var resizer = Resizer()
@@ -96,6 +98,7 @@ package struct ReplicaServer: SimulatedServer {
         var cluster = ClusterOptions(world.options, triesLimits: setup.triesLimits)
         if setup.variesTimeouts { cluster.timing = .drawn(seed: world.random.next()) }
         if let milliseconds = setup.containerMilliseconds { cluster.containerMilliseconds = milliseconds }
+        if setup.planted == .worksWithoutBudget { cluster.turnNanoseconds = nil }
         setup.adjust?(&cluster)
         self.cluster = cluster
         triesLimits = setup.triesLimits
@@ -143,7 +146,7 @@ package struct ReplicaServer: SimulatedServer {
         observe(found, &world)
         world.tap(.started(acceptedEpoch: epochs.accepted, currentEpoch: epochs.current, last: lastLogged))
         let server = ServerMachine(
-            options: cluster.server(id, hashSeed: seed), tree: loader.tree, commandWords: [],
+            options: cluster.server(id, hashSeed: seed), tree: loader.tree, commandWords: [ServerChecks.word],
             at: Moment(world.now, world.wall))
         var replica =
             if cluster.servers == 1 {
@@ -190,6 +193,8 @@ package struct ReplicaServer: SimulatedServer {
     package mutating func tick(world: inout World) {
         endSessionEarly(world)
         if cluster.resizes { resize(&world) }
+        let waited = world.processorWaitMilliseconds
+        if cluster.hasPhysics { replica?.weighProcessor(now: world.now) { waited } }
         replica?.handle(.tick, at: Self.moment(world, planted))
         work(&world)
     }
@@ -214,6 +219,8 @@ package struct ReplicaServer: SimulatedServer {
             world.orderStorage(bytes: order.byteCount, syncs: order.syncs)
         }
         observedSteps = replica?.storage.waiting.count ?? 0
+        guard cluster.hasPhysics, let total = replica?.server.budget.total else { return }
+        world.work(nanoseconds: Int64((total - exchange(&worked, with: total)) * Physics.scale))
     }
 
     /// - Returns: `nil` if there is nothing to do.

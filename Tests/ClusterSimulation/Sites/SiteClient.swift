@@ -101,7 +101,7 @@ struct SiteClient: SimulatedClient {
             link = world.dial(host, .client)
         case .disconnect: if let link = link.take() { world.close(link) }
         case .complete(let id, let outcome): if id == asked { self.outcome = outcome }
-        case .fire, .endWatch, .changed, .holdLapsed, .probe, .kerberos: break
+        case .fire, .endWatch, .changed, .holdLapsed, .probe, .check, .kerberos: break
         }
     }
 }

@@ -138,7 +138,7 @@ struct ElectionLinkBytesTests: LinksConversation {
             now = now.advanced(byMilliseconds: .random(in: 0...20, using: &random))
             links.tick(now: now)
             for action in links.takeActions() {
-                if case .dial(let id, _) = action { links.dialFailed(id, now: now) }
+                if case .dial(let id, _) = action { links.dialFailed(id, reason: "refused", now: now) }
             }
         }
     }

@@ -54,8 +54,11 @@ struct ElectionLinksTests: LinksConversation {
         dialAll()
         var waits: [Int64] = []
         for round in 0..<10 {
-            links.dialFailed(server(2), now: now)
-            #expect(links.takeActions() == (round == 0 ? [.reachable(server(2), false)] : []))
+            links.dialFailed(server(2), reason: "refused", now: now)
+            // The tenth comes after 3.3 s.
+            let note = ServerEvent(.warning, "cannot reach server 2 at h2:3882: refused")
+            #expect(
+                links.takeActions() == (round == 0 ? [.reachable(server(2), false)] : round == 9 ? [.note(note)] : []))
             waits.append(links.nextDeadline.milliseconds(since: now))
             now = links.nextDeadline
             links.tick(now: now)
@@ -68,7 +71,7 @@ struct ElectionLinksTests: LinksConversation {
     mutating func redials() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
-        links.dialFailed(server(4), now: now)
+        links.dialFailed(server(4), reason: "refused", now: now)
         accept(link(2), from: 4)
         _ = links.takeActions()
         links.closed(link(1), now: now)
@@ -84,7 +87,7 @@ struct ElectionLinksTests: LinksConversation {
     mutating func connectAll() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
-        for id in [1, 4] as [Int64] { links.dialFailed(server(id), now: now) }
+        for id in [1, 4] as [Int64] { links.dialFailed(server(id), reason: "refused", now: now) }
         _ = links.takeActions()
         links.connectAll(now: now)
         let dialled = links.takeActions().map { if case .dial(let id, _) = $0 { id.rawValue } else { -1 as Int64 } }
@@ -108,7 +111,7 @@ struct ElectionLinksTests: LinksConversation {
 
     @Test("A knock of a smaller id is closed and answered by dialling, at the listed and the announced address")
     mutating func dialsBack() {
-        links.dialFailed(server(2), now: now)
+        links.dialFailed(server(2), reason: "refused", now: now)
         _ = links.takeActions()
         accept(link(1), from: 2, "10.0.0.2:9")
         #expect(
@@ -125,6 +128,7 @@ struct ElectionLinksTests: LinksConversation {
     mutating func staleConnections() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
+        receive(notification(1), on: link(1))
         _ = links.takeActions()
         accept(link(2), from: 2, "0.0.0.0:3882")
         #expect(links.takeActions() == [.close(link(2))])

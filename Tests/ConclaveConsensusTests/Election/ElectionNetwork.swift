@@ -127,6 +127,7 @@ struct ElectionNetwork {
         while let actions = electors[id]?.takeActions(), !actions.isEmpty {
             for action in actions {
                 switch action {
+                case .pulse: break
                 case .foundHistory, .heardEverybody, .otherHistory, .repair: Issue.record("all servers are whole")
                 case .link(.dial(_, let to, _)): dial(from: id, to: to.rawValue)
                 case .link(.send(let link, let bytes)): send(bytes, on: link)
@@ -143,7 +144,7 @@ struct ElectionNetwork {
         case .dialArrives(let from, let to):
             guard electors[from] != nil else { return }
             guard electors[to] != nil, !isCut(from, to) else {
-                electors[from]?.dialFailed(ServerID(rawValue: to), now: now)
+                electors[from]?.dialFailed(ServerID(rawValue: to), reason: "refused", now: now)
                 return perform(from)
             }
             let (here, there) = (LinkID(rawValue: nextLink), LinkID(rawValue: nextLink + 1))
@@ -155,7 +156,7 @@ struct ElectionNetwork {
             electors[from]?.dialled(here, to: ServerID(rawValue: to), now: now)
             perform(from)
         case .dialFails(let from, let to):
-            electors[from]?.dialFailed(ServerID(rawValue: to), now: now)
+            electors[from]?.dialFailed(ServerID(rawValue: to), reason: "refused", now: now)
             perform(from)
         case .bytes(let bytes, let link):
             guard let owner = ends[link]?.owner else { return }

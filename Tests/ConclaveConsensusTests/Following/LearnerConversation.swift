@@ -73,6 +73,8 @@ struct LearnerConversation {
 
     static func words(_ action: LearnerAction) -> [String] {
         switch action {
+        case .askForPulse: ["ask for pulse"]
+        case .signOfLifeDue: ["sign of life"]
         case .connect: ["connect"]
         case .send(let bytes): packets(bytes)
         case .saveAcceptedEpoch(let epoch): ["save accepted \(epoch)"]

@@ -13,7 +13,7 @@ struct LearnerDiallingTests {
         var waits: [Int64] = []
         while waits.count < 20, talk.did() == ["connect"] {
             let start = talk.time
-            talk.machine.connectFailed(now: talk.now)
+            talk.machine.connectFailed(reason: "refused", now: talk.now)
             guard !talk.machine.hasEnded else { break }
             #expect(talk.did() == [])
             talk.pass(talk.machine.nextDeadline.milliseconds(since: talk.now))
@@ -34,7 +34,7 @@ struct LearnerDiallingTests {
 
         talk = LearnerConversation { $0.connectToLeaderLimit = 1 }
         talk.time += 99
-        talk.machine.connectFailed(now: talk.now)
+        talk.machine.connectFailed(reason: "refused", now: talk.now)
         #expect(talk.machine.nextDeadline == Instant(milliseconds: 10_100))
         _ = talk.did()
         talk.pass(1)
@@ -51,7 +51,7 @@ struct LearnerDiallingTests {
             $0.initLimit = .max
         }
         for _ in 0..<50 where !talk.machine.hasEnded {
-            talk.machine.connectFailed(now: talk.now)
+            talk.machine.connectFailed(reason: "refused", now: talk.now)
             guard !talk.machine.hasEnded else { break }
             #expect(talk.machine.nextDeadline > talk.now)
             talk.pass(talk.machine.nextDeadline.milliseconds(since: talk.now))
@@ -112,7 +112,7 @@ struct LearnerDiallingTests {
         talk.machine.leaderIsLooking(isLate: false)
         #expect(talk.did() == ["connect", "look again"])
         talk = LearnerConversation()
-        talk.machine.connectFailed(now: talk.now)
+        talk.machine.connectFailed(reason: "refused", now: talk.now)
         talk.machine.leaderIsLooking(isLate: false)
         #expect(talk.did() == ["connect", "look again"])
     }

@@ -164,7 +164,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
         talk.leaderInfo(epoch: 2)
         talk.connect()
-        talk.machine.connectFailed(now: talk.now)
+        talk.machine.connectFailed(reason: "refused", now: talk.now)
         talk.machine.closed(now: talk.now)
         talk.machine.savedAcceptedEpoch(now: talk.now)
         talk.machine.savedCurrentEpoch(now: talk.now)

@@ -18,6 +18,9 @@ struct ProcessState: Sendable {
     /// The machine has power: it refuses connections even if no process listens.
     var isMachineUp = true
     var pausedUntil: Int64 = 0
+    /// With ``Physics``: until when it gets hardly any processor time, and for how long it has waited for one.
+    var starvedUntil: Int64 = 0
+    var waitedNanoseconds: Int64 = 0
     var clock = SimulatedClock()
     /// When the earliest timer event in the queue comes.
     var timerAt: Int64 = .max

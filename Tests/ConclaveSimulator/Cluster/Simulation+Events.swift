@@ -42,6 +42,7 @@ extension Simulation {
 
     /// Whether a process can be told something; if it is paused, the event comes again when it goes on.
     private mutating func isAwake(_ process: Int, _ planned: EventQueue.Planned) -> Bool {
+        world.starve(process)
         let until = world.processes[process].pausedUntil
         guard until > world.time else { return true }
         guard planned.event.kind == .timer else {

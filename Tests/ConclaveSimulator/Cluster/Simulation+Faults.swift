@@ -19,7 +19,7 @@ extension Simulation {
     mutating func begin(fault index: Int) {
         guard phase == .safety else { return }
         let fault = plan.faults[index]
-        let target = resolve(fault.target)
+        guard let target = options.physics.map({ aim(fault, $0) }) ?? resolve(fault.target) else { return }
         world.current = target
         let until = min(
             world.time + fault.lastsMilliseconds * 1_000_000, options.safetyMilliseconds * 1_000_000)

@@ -147,6 +147,7 @@ extension Simulation {
         report.faults = world.faultCounts
         report.answeredWrites = buriedWrites + clients.reduce(0) { $0 + ($1?.answeredWrites ?? 0) }
         report.tallies = tallies
+        if options.physics != nil { report.tallies["failovers"] = world.stability.failovers }
         if options.resizes { report.tallies["changes of the ensemble"] = world.view.resizings }
         if options.damagesDisks {
             report.tallies["servers healed by a leader"] = world.view.healings.byLeader

@@ -18,6 +18,8 @@ package struct SimulationOptions: Sendable, Equatable {
     /// How soon after that everything must be answered and equal everywhere.
     package var settlingMilliseconds: Int64 = 20_000
     package var network = NetworkProfile()
+    /// `nil`: links have no limit, and work takes no time.
+    package var physics: Physics?
     /// What one order to storage takes, from and to.
     package var syncMicroseconds: ClosedRange<Int64> = 60...400
     /// Processes' clocks go wrong by up to this much.

@@ -6,6 +6,7 @@ extension World {
     mutating func connectArrives(at end: Int, stamp: UInt32) {
         let line = end >> 1
         let own = end ^ 1
+        guard ends[end].state != .dialling else { return proxyArrives(at: end, stamp: stamp) }
         guard ends[own].state == .dialling, ends[end].state == .unused else { return }
         let (from, to) = (Int(ends[own].process), Int(ends[end].process))
         guard processes[to].isMachineUp, !reach.isCut(from, to), !reach.isCut(to, from) else {

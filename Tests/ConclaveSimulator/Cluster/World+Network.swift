@@ -19,7 +19,9 @@ extension World {
         let link = Link(line: line, side: 0, generation: lines[line].generation)
         guard !isMuted else { return link }
         lines[line].dialDeadline = time + options.network.connectTimeoutMilliseconds * 1_000_000
-        queue.plan(.connectArrives, other, stamp: link.generation, at: time + delay(current, process))
+        if !acceptByProxy(link) {
+            queue.plan(.connectArrives, other, stamp: link.generation, at: time + delay(current, process))
+        }
         note("dials \(process) \(port) as \(link)")
         return link
     }
@@ -35,6 +37,7 @@ extension World {
             queue.plan(.bounced, own, stamp: link.generation, at: arrival)
             return
         }
+        guard !sendSlowly(bytes, to: other, arrival: arrival) else { return }
         if bytes.count > 1, networkRandom.chance(perMille: options.network.splitsPerMille) {
             let cut = 1 + networkRandom.index(below: bytes.count - 1)
             enqueue(Array(bytes[..<cut]), at: arrival, to: other)
@@ -85,7 +88,7 @@ extension World {
         if networkRandom.chance(perMille: profile.spikesPerMille) {
             delay += networkRandom.below(profile.spikeMilliseconds * 1_000_000)
         }
-        return delay + reach.extraDelay(from, to)
+        return delay + reach.extraDelay(from, to) + distance(from, to)
     }
 
     /// The position of the process's own end, if the connection is open there.
@@ -120,7 +123,7 @@ extension World {
         freeLines.append(line)
     }
 
-    private mutating func enqueue(_ bytes: [UInt8], isEnd: Bool = false, at time: Int64, to end: Int) {
+    mutating func enqueue(_ bytes: [UInt8], isEnd: Bool = false, at time: Int64, to end: Int) {
         let arrival = max(time, ends[end].lastArrival)
         ends[end].lastArrival = arrival
         ends[end].incoming.append(LineEnd.Chunk(arrival: arrival, bytes: bytes, isEnd: isEnd))

@@ -11,6 +11,7 @@ package struct World: Sendable {
     package internal(set) var judge: Judge
     /// What is known of the cluster.
     package var view: ClusterView { judge.view }
+    package internal(set) var stability = Stability()
     package internal(set) var violation: Violation?
     package internal(set) var digest = TraceDigest()
     package internal(set) var trace: Trace?
@@ -119,6 +120,9 @@ package struct World: Sendable {
         note("\(observation)")
         var end: Int64 = 0
         if case .held(_, let until) = observation { end = processes[current].clock.time(of: until) }
+        if options.physics != nil, let broken = stability.observe(observation, by: current, judge.view, at: time) {
+            fail(broken)
+        }
         if let broken = judge.observe(observation, by: current, at: time, until: end) { fail(broken) }
     }
 

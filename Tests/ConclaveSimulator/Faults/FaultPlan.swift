@@ -46,6 +46,7 @@ package struct FaultPlan: Sendable, Equatable {
     package static func drawn(seed: UInt64, profile: FaultProfile, safetyMilliseconds: Int64) -> FaultPlan {
         var random = SeededRandom(seed: seed ^ 0x6661_756C_7473_2121)
         if profile == .absences { return absences(using: &random, safetyMilliseconds) }
+        if profile == .physics { return withPhysics(using: &random, safetyMilliseconds) }
         if profile == .leaders { return leaders(using: &random, safetyMilliseconds) }
         var kinds = profile.kinds.filter { _ in random.chance(perMille: profile.kindsPerMille) }
         if kinds.isEmpty, !profile.kinds.isEmpty { kinds = [profile.kinds[random.index(below: profile.kinds.count)]] }
@@ -179,6 +180,9 @@ package struct FaultProfile: Sendable, Equatable {
     /// Leaders that are replaced while their clients still ask them: see ``FaultPlan``.
     package static let leaders = FaultProfile("leaders", [.isolateFromServers, .pause, .drift])
 
+    /// For runs with ``Physics``, in which a quorum is always well: see ``Stability``.
+    package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
+
     /// Comes on top of another profile: see ``SimulationOptions/damagesDisks``.
     fileprivate static let damage: FaultProfile = {
         var profile = FaultProfile("damage", FaultKind.damage)
@@ -194,6 +198,6 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders]).first { $0.name == name }
+        (all + [.leaders, .physics]).first { $0.name == name }
     }
 }

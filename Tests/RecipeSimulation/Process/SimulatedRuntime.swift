@@ -1,3 +1,4 @@
+import ClusterSimulation
 import ConclaveClient
 import ConclaveCore
 import ConclaveSession
@@ -20,6 +21,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     private(set) var driver: SessionDriver?
     private var host = 0
     private var line: Line?
+    private var checks = ServerChecks()
     private var wakesAt = Instant.distantFuture
     private var isFull = false
     private var meddler: Meddler?
@@ -41,6 +43,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     func dialled(_ link: Link) {
+        if checks.has(link) { return process.tell { checks.dialled(link, &$0) } }
         guard let driver, line?.link == link, let number = line?.number else { return }
         isFull = false
         witness.opened()
@@ -49,7 +52,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     func closed(_ link: Link) {
-        guard let driver, let line, line.link == link else { return }
+        guard let driver, let line, line.link == link else { return endCheck(link, wasAnswered: false) }
         self.line = nil
         process.tell { witness.closed(&$0) }
         driver.lost(line.number, "the connection has ended")
@@ -62,11 +65,17 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     func received(_ bytes: [UInt8], on link: Link) {
-        guard let driver, let line, line.link == link else { return }
+        guard let driver, let line, line.link == link else { return endCheck(link, wasAnswered: true) }
         process.tell { witness.received(bytes.span, &$0) }
         guard meddler != nil else { return driver.received(line.number, bytes.span) }
         let changed = meddler?.received(bytes) ?? bytes
         if !changed.isEmpty { driver.received(line.number, changed.span) }
+    }
+
+    private func endCheck(_ link: Link, wasAnswered: Bool) {
+        var id: UInt32?
+        process.tell { id = checks.ended(link, wasAnswered: wasAnswered, &$0) }
+        if let id { driver?.checked(id) }
     }
 
     /// The process is no more.
@@ -110,6 +119,10 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     func probe(_ host: HostAddress, for driver: SessionDriver) { submit { driver.probed(host, hasQuorum: true) } }
+
+    func check(_ id: UInt32, _ other: HostAddress?, for driver: SessionDriver) {
+        process.tell { checks.begin(id, other, present: host, &$0) }
+    }
 
     func awaitWritable() {
         // The room may have come before the wish for it.

@@ -123,6 +123,9 @@ final class Line: Sendable {
         func random() -> UInt64 { system.random() }
         func submit(_ work: @escaping @Sendable () -> Void) { system.submit(work) }
         func probe(_ host: HostAddress, for driver: SessionDriver) { system.probe(host, for: driver) }
+        func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
+            system.check(id, host, for: driver)
+        }
         func awaitWritable() { system.awaitWritable() }
     }
 }

@@ -1,0 +1,113 @@
+import ConclaveCore
+import ConclaveWire
+
+/// What pulses tell of the listed servers: their settings, their distance, and whether they still answer.
+///
+/// Every new connection gets one question. A server that has shown that it knows pulses gets one every two seconds.
+package struct PeerMonitor: Sendable {
+    private struct Peer: Sendable {
+        let id: ServerID
+        /// `nil` until a pulse has come on the present connection.
+        var settings: MemberSettings?
+        /// The settings that have been compared with the own ones.
+        var compared: MemberSettings?
+        /// The latest round trips. The shortest counts: the others have waited for something besides the network.
+        var roundTrips: [Int64] = []
+        var nextQuestion = Instant.distantFuture
+        var owesAnswer = false
+        var hasStarved = false
+    }
+
+    static let periodMilliseconds: Int64 = 2_000
+    private static let sampleCount = 4
+    /// Twice that of a geostationary satellite. What takes longer is a pause.
+    private static let longestRoundTripMilliseconds: Int64 = 1_200
+    /// For how long a leader that has stepped down for lack of processor time keeps the next ones from doing so.
+    private static let starvationMemoryMilliseconds: Int64 = 600_000
+
+    private let own: MemberSettings?
+    private var peers: [Peer] = []
+    private var starvedUntil = Instant.start
+
+    init(_ own: MemberSettings?) { self.own = own }
+
+    // MARK: Questions
+
+    /// `nil` for a server that knows no pulses, or has not sent one yet.
+    package func settings(of server: ServerID) -> MemberSettings? { peers.first { $0.id == server }?.settings }
+
+    /// 0 where nothing is known.
+    package func roundTripMilliseconds(to server: ServerID) -> Int64 {
+        peers.first { $0.id == server }.map(Self.roundTrip) ?? 0
+    }
+
+    /// The longest round trip to one of these servers.
+    package func roundTripMilliseconds(toFarthest isMeant: (ServerID) -> Bool) -> Int64 {
+        peers.reduce(0) { isMeant($1.id) ? max($0, Self.roundTrip($1)) : $0 }
+    }
+
+    /// Whether this server or another has lately stepped down for lack of processor time.
+    package func hasAnybodyStarved(now: Instant) -> Bool { now < starvedUntil || peers.contains(where: \.hasStarved) }
+
+    var nextDeadline: Instant { peers.reduce(.distantFuture) { min($0, $1.nextQuestion) } }
+
+    private static func roundTrip(_ peer: Peer) -> Int64 { peer.roundTrips.min() ?? 0 }
+
+    // MARK: Events
+
+    func question(now: Instant) -> PeerPulse? { pulse(isAnswer: false, stamp: now, now: now) }
+
+    func answer(_ question: PeerPulse, now: Instant) -> PeerPulse? {
+        question.isAnswer ? nil : pulse(isAnswer: true, stamp: question.stamp, now: now)
+    }
+
+    /// Whatever runs at the other end of the next connection may be another release.
+    mutating func lost(_ server: ServerID) {
+        guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
+        (peers[index].settings, peers[index].nextQuestion) = (nil, .distantFuture)
+        (peers[index].owesAnswer, peers[index].hasStarved) = (false, false)
+    }
+
+    mutating func forget(unless isListed: (ServerID) -> Bool) { peers.removeAll { !isListed($0.id) } }
+
+    mutating func starved(now: Instant) {
+        starvedUntil = now.advanced(byMilliseconds: Self.starvationMemoryMilliseconds)
+    }
+
+    /// - Returns: what is to be sent back, and how the server's settings differ if that is news.
+    mutating func received(
+        _ pulse: PeerPulse, from server: ServerID, now: Instant
+    ) -> (reply: PeerPulse?, differences: [String]) {
+        guard let own else { return (nil, []) }
+        let index = peers.firstIndex { $0.id == server } ?? peers.count
+        if index == peers.count { peers.append(Peer(id: server)) }
+        if peers[index].settings == nil {
+            peers[index].nextQuestion = now.advanced(byMilliseconds: Self.periodMilliseconds)
+        }
+        (peers[index].settings, peers[index].hasStarved, peers[index].owesAnswer) = (
+            pulse.settings, pulse.hasStarved, false
+        )
+        let isNews = exchange(&peers[index].compared, with: pulse.settings) != pulse.settings
+        let differences = isNews ? own.differences(to: pulse.settings) : []
+        guard pulse.isAnswer else { return (answer(pulse, now: now), differences) }
+        guard (Instant.start...max(.start, now)).contains(pulse.stamp) else { return (nil, differences) }
+        let sample = min(now.milliseconds(since: pulse.stamp), Self.longestRoundTripMilliseconds)
+        peers[index].roundTrips = peers[index].roundTrips.suffix(Self.sampleCount - 1) + [sample]
+        // The first answer may have waited for the server's start.
+        return (peers[index].roundTrips.count < 2 ? question(now: now) : nil, differences)
+    }
+
+    /// The servers that are to be asked now, and whether each has left the question before unanswered.
+    mutating func takeDue(now: Instant) -> [(server: ServerID, isSilent: Bool)] {
+        var due: [(server: ServerID, isSilent: Bool)] = []
+        for index in peers.indices where peers[index].nextQuestion <= now {
+            peers[index].nextQuestion = now.advanced(byMilliseconds: Self.periodMilliseconds)
+            due.append((peers[index].id, exchange(&peers[index].owesAnswer, with: true)))
+        }
+        return due
+    }
+
+    private func pulse(isAnswer: Bool, stamp: Instant, now: Instant) -> PeerPulse? {
+        own.map { PeerPulse(isAnswer: isAnswer, stamp: stamp, hasStarved: now < starvedUntil, settings: $0) }
+    }
+}

@@ -1,0 +1,48 @@
+import ConclaveCore
+
+/// When to log a fault of a peer that repeats with every try: once, then after a minute, then ever more seldom, down to once an hour.
+package struct PeerComplaints<Peer: Equatable & Sendable>: Sendable {
+    private struct Entry: Sendable {
+        let peer: Peer
+        let reason: String
+        var nextNote: Instant
+        var lastSeen: Instant
+        /// 0 until it has been logged.
+        var gapMilliseconds: Int64 = 0
+    }
+
+    /// Beyond so many the oldest is forgotten.
+    private static var entryLimit: Int { 256 }
+    private static var firstGapMilliseconds: Int64 { 60_000 }
+    private static var longestGapMilliseconds: Int64 { 3_600_000 }
+
+    private var entries: [Entry] = []
+
+    package init() {}
+
+    /// - Parameter graceMilliseconds: for how long the fault must have lasted before it is logged for the first time.
+    /// - Returns: whether it is to be logged now.
+    package mutating func occurred(_ peer: Peer, _ reason: String, graceMilliseconds: Int64 = 0, now: Instant) -> Bool {
+        // One that has stayed away for long is a new one.
+        entries.removeAll { now.milliseconds(since: $0.lastSeen) > 2 * Self.firstGapMilliseconds }
+        if !entries.contains(where: { $0.peer == peer && $0.reason == reason }) {
+            if entries.count == Self.entryLimit { entries.removeFirst() }
+            let due = now.advanced(byMilliseconds: graceMilliseconds)
+            entries.append(Entry(peer: peer, reason: reason, nextNote: due, lastSeen: now))
+        }
+        guard let index = entries.firstIndex(where: { $0.peer == peer && $0.reason == reason }) else { return false }
+        entries[index].lastSeen = now
+        guard now >= entries[index].nextNote else { return false }
+        let gap = min(max(Self.firstGapMilliseconds, 4 * entries[index].gapMilliseconds), Self.longestGapMilliseconds)
+        (entries[index].gapMilliseconds, entries[index].nextNote) = (gap, now.advanced(byMilliseconds: gap))
+        return true
+    }
+
+    package func concern(_ peer: Peer) -> Bool { entries.contains { $0.peer == peer } }
+
+    /// - Returns: whether a fault of the peer has been logged.
+    package mutating func ended(_ peer: Peer) -> Bool {
+        defer { entries.removeAll { $0.peer == peer } }
+        return entries.contains { $0.peer == peer && $0.gapMilliseconds > 0 }
+    }
+}

@@ -1,0 +1,82 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+
+/// What a learner has for its leader, held back so that large writes do not fill a slow link in front of everything else.
+///
+/// A write is on its way until its transaction has come back. Questions about a session pass the writes that wait, where that
+/// changes no answer: a client that comes back must be taken after everything that it has sent before, and the answers about one
+/// session are matched in order.
+struct ForwardQueue: Sendable {
+    private struct Sent: Sendable {
+        let session: SessionID
+        let cxid: Int32
+        let bytes: Int
+    }
+
+    private var window: SendWindow
+    private var sent = RingBuffer<Sent>()
+    private var waiting = RingBuffer<LeaderCall>()
+    private var waitingOf: [SessionID: (calls: Int, questions: Int)] = [:]
+
+    init(window: SendWindow) { self.window = window }
+
+    /// - Parameter calls: what has come since the last time.
+    /// - Returns: what is to be sent now, in order.
+    mutating func pass(_ calls: [LeaderCall], now: Instant) -> [LeaderCall] {
+        var passed: [LeaderCall] = []
+        while let first = waiting.first, admits(first, now: now) {
+            _ = waiting.popFirst()
+            count(first, by: -1)
+            passed.append(first)
+        }
+        var index = 0
+        while waiting.isEmpty, index < calls.count, admits(calls[index], now: now) { index += 1 }
+        if index == calls.count { return passed.isEmpty ? calls : passed + calls }
+        passed += calls[..<index]
+        for call in calls[index...] {
+            if mayOvertake(call) {
+                passed.append(call)
+            } else {
+                waiting.append(call)
+                count(call, by: 1)
+            }
+        }
+        return passed
+    }
+
+    /// The leader has sent a transaction. It makes one of every write, in order, refused ones included.
+    mutating func cameBack(_ header: TransactionHeader, now: Instant) {
+        guard let write = sent.popFirst(where: { $0.session == header.session && $0.cxid == header.cxid }) else {
+            return
+        }
+        window.arrived(write.bytes, now: now)
+    }
+
+    private mutating func admits(_ call: LeaderCall, now: Instant) -> Bool {
+        // These are short, and may come to no transaction.
+        guard case .request(let request, _) = call, request.operation != .sync, request.operation != .createSession,
+            request.operation != .closeSession
+        else { return true }
+        guard window.admits(request.body.count, now: now) else { return false }
+        sent.append(Sent(session: request.session, cxid: request.cxid, bytes: request.body.count))
+        return true
+    }
+
+    private func mayOvertake(_ call: LeaderCall) -> Bool {
+        guard case .revalidate(let session, _, let isPing) = call else { return false }
+        guard let ahead = waitingOf[session] else { return true }
+        return isPing && ahead.questions == 0
+    }
+
+    private mutating func count(_ call: LeaderCall, by change: Int) {
+        let (session, isQuestion) =
+            switch call {
+            // A ping must not come before its session either.
+            case .request(let request, _): (request.session, request.operation == .createSession)
+            case .revalidate(let session, _, _): (session, true)
+            }
+        let (calls, questions) = waitingOf[session] ?? (0, 0)
+        waitingOf[session] = calls + change == 0 ? nil : (calls + change, questions + (isQuestion ? change : 0))
+    }
+}

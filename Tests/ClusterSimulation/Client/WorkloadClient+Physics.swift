@@ -1,0 +1,36 @@
+import ConclaveCore
+import ConclaveSession
+import ConclaveSimulator
+import ConclaveWire
+
+/// What a client does and demands in runs with ``Physics``.
+extension WorkloadClient {
+    /// A value with this bit is as long as the largest write.
+    static let largeValue: Int64 = 1 << 60
+    static let padding = [UInt8](repeating: 0x2E, count: (1 << 20) / Physics.scale)
+
+    /// Reads that take a server more than a second together. Nobody judges their answers.
+    mutating func flood(_ world: inout World) {
+        let request = ClientRequest.multiRead(Array(repeating: .getData(path: "/none", watch: false), count: 4))
+        let long = ClientRequest.multiRead([
+            .getData(path: NodePath("/" + String(repeating: "n", count: 10_000)), watch: false)
+        ])
+        for number in 0..<300 {
+            guard let id = try? machine.submit(number.isMultiple(of: 2) ? long : request, now: world.now) else {
+                return
+            }
+            unsent.append(id)
+        }
+    }
+
+    /// No session ends, and a server that is well is not left.
+    mutating func judgeEvents(_ world: inout World) {
+        for event in machine.takeEvents(now: world.now) {
+            if event.kind == .expired, !isReleased { world.fail("no session of a healthy ensemble ends", "\(event)") }
+            guard event.kind == .connectionLost, event.reason?.contains("does not answer") == true,
+                world.time > world.stability.troubledUntil
+            else { continue }
+            world.fail("a server that is well is not left", "\(event)")
+        }
+    }
+}

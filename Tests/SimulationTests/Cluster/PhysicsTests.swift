@@ -1,0 +1,30 @@
+import ClusterSimulation
+import ConclaveSimulator
+import TestLanes
+import Testing
+
+/// Runs with distance, slow links, proxies and work that takes time; `simulate --profile physics` makes many more.
+@Suite(.aside) struct PhysicsTests {
+    private func sweep(_ bug: PlantedBug?) -> ClusterSweep {
+        ClusterSweep(.physics, servers: .init(planted: bug), clients: .init(planted: bug)) { seed in
+            var options = SimulationOptions.withPhysics(seed: seed)
+            options.physics?.bitsPerSecond = 5_000_000
+            options.physics?.sites = Array(0..<3)
+            return options
+        }
+    }
+
+    @Test("At 5 Mbit/s a leader stays unless it hangs")
+    func stable() {
+        let report = sweep(nil).run(1...3)
+        #expect(report.failures.map(\.violation) == [] && report.answeredWrites > 50)
+    }
+
+    @Test("The judge finds needless elections", arguments: PlantedBug.allCases.filter(\.needsPhysics).map(\.rawValue))
+    func planted(_ name: String) {
+        let failures = sweep(PlantedBug(rawValue: name)).run(1...8, stopsAtFailure: true).failures
+        // A follower that works without a pause is left by its clients before a leader has done so.
+        let rules = ["no needless election", name == "worksWithoutBudget" ? "a server that is well is not left" : ""]
+        #expect(failures.contains { rules.contains($0.violation?.rule ?? "none") })
+    }
+}

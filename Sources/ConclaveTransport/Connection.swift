@@ -287,6 +287,9 @@ package final class Connection {
 
     package var isReadingPaused: Bool { isPaused }
 
+    /// Whether the next read will find the end. A system call.
+    package var hasPeerLeft: Bool { isClosed || socket.peek() == .end }
+
     private var wantsToRead: Bool {
         switch phase {
         case .open: !isPaused && !isAtEnd

@@ -45,4 +45,16 @@ import Testing
         #expect(answer?.session == session.session)
         #expect(try pair.perform(Self.node, on: id).header.error == .ok)
     }
+
+    @Test("A connect request that its client has given up takes the session from nobody", arguments: [true, false])
+    func abandoned(_ isAbandoned: Bool) throws {
+        var harness = MachineHarness()
+        let (present, session) = try harness.connect()
+        var request = ConnectRequest.new()
+        (request.session, request.password) = (session.session, session.password)
+        let late = harness.open()
+        if isAbandoned { harness.machine.connectionAbandoned(late) }
+        harness.handshake(late, request)
+        #expect(Array(harness.closed.keys) == [isAbandoned ? late : present])
+    }
 }

@@ -102,6 +102,13 @@ struct HangTests {
         #expect(play(&talk, Scene(own: 1_200)).leftAfter == nil)
     }
 
+    @Test("A check that waits behind the client's own upload has the time for that")
+    func upload() throws {
+        var (talk, _) = try served()
+        try talk.submit(.setData(path: "/a", data: [UInt8](repeating: 1, count: 500_000), version: -1))
+        #expect(play(&talk, Scene(own: 2_500), for: 4_000).leftAfter == nil)
+    }
+
     @Test("A client that reaches nobody, or everybody late, stays", arguments: [nil, 900] as [Int64?])
     func ownFault(_ delay: Int64?) throws {
         var (talk, _) = try served()

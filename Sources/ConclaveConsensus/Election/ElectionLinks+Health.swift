@@ -32,8 +32,9 @@ extension ElectionLinks {
         }
         let (reply, differences) = monitor.received(pulse, from: server, now: now)
         if let reply { actions.append(.send(link, reply.frame)) }
-        for text in differences {
-            actions.append(.note(ServerEvent(.warning, "server \(server) has other settings: " + text)))
+        if !differences.isEmpty {
+            let text = "server \(server) has other settings: " + differences.joined(separator: "; ")
+            actions.append(.note(ServerEvent(.warning, text)))
         }
         actions.append(.pulse(from: server))
     }

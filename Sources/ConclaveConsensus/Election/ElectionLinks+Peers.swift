@@ -3,6 +3,9 @@ import ConclaveWire
 
 /// Who dials, who keeps which connection, and what arrives on it.
 extension ElectionLinks {
+    /// How a TLS handshake begins: RFC 8446, section 5.1.
+    private static let tlsRecord: [UInt8] = [22, 3]
+
     // MARK: Handshakes and messages
 
     /// Collects the handshake of an accepted connection and acts on it.
@@ -10,13 +13,19 @@ extension ElectionLinks {
         let link = halfOpen[place].link
         // Safe: the pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe halfOpen[place].bytes.append(contentsOf: $0) }
+        // It would pass for the old form of the handshake, which is only an id.
+        guard !halfOpen[place].bytes.starts(with: Self.tlsRecord) else {
+            let reason = "a peer speaks TLS on the election port, and this server does not: compare sslQuorum"
+            return refuse(halfOpen.remove(at: place).link, reason, now: now)
+        }
         let received: (handshake: ElectionHandshake, count: Int)
         do {
             guard let whole = try ElectionHandshake.decode(halfOpen[place].bytes) else { return }
             received = whole
         } catch {
             refuse(
-                halfOpen.remove(at: place).link, "a connection to the election port began with no handshake: \(error)")
+                halfOpen.remove(at: place).link, "a connection to the election port began with no handshake: \(error)",
+                now: now)
             return
         }
         let rest = Array(halfOpen[place].bytes[received.count...])
@@ -35,7 +44,7 @@ extension ElectionLinks {
     private mutating func introduced(_ handshake: ElectionHandshake, on link: LinkID, now: Instant) -> Int? {
         var server = handshake.server
         if server == options.myID {
-            refuse(link, "duplicate server id: a peer with this server's myid \(server) connected")
+            refuse(link, "duplicate server id: a peer with this server's myid \(server) connected", now: now)
             return nil
         }
         let isAnonymous = server == ElectionHandshake.anonymous
@@ -43,7 +52,7 @@ extension ElectionLinks {
             server = unusedServerID()
         }
         guard let index = index(of: server) ?? addStranger(server) else {
-            refuse(link, "too many servers that are not listed, server \(server) among them")
+            refuse(link, "too many servers that are not listed, server \(server) among them", now: now)
             return nil
         }
         let usable = handshake.addresses.filter { !$0.isWildcard }
@@ -92,7 +101,7 @@ extension ElectionLinks {
             isSound = false
         }
         guard !isSound else { return }
-        refuse(link, "server \(server) sent an election message of an impossible length")
+        refuse(link, "server \(server) sent an election message of an impossible length", now: now)
         open.remove(at: place)
         guard let index = index(of: server), peers[index].link == link else { return }
         lost(index, now: now)
@@ -101,8 +110,9 @@ extension ElectionLinks {
         peers[index].dialAt = now.advanced(byMilliseconds: Self.maximumRetryMilliseconds)
     }
 
-    private mutating func refuse(_ link: LinkID, _ reason: String) {
-        actions.append(.note(ServerEvent(.warning, reason)))
+    private mutating func refuse(_ link: LinkID, _ reason: String, now: Instant) {
+        // Whoever is refused comes again.
+        if complaints.occurred(options.myID, reason, now: now) { actions.append(.note(ServerEvent(.warning, reason))) }
         actions.append(.close(link))
     }
 

@@ -133,7 +133,10 @@ package struct ElectionLinks: Sendable {
             // It may have dialled meanwhile; then a knock would only make it throw that connection away.
             if peers[index].link == nil {
                 sendHandshake(on: link)
-                complain(of: index, "its port accepts connections, but it does not connect back", now: now)
+                complain(
+                    of: index,
+                    "it does not connect back: it is down behind a proxy, refuses this server, or cannot reach it",
+                    now: now)
             }
             actions.append(.close(link))
             retryLater(index, atLeast: Self.knockDelayMilliseconds, now: now)

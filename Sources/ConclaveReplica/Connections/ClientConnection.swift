@@ -68,6 +68,8 @@ struct ClientConnection: Sendable {
     var isQueuedForResume = false
     var isDirty = false
     var isEncrypted = false
+    /// The client had closed it when its first bytes were read.
+    var isAbandoned = false
     /// Whether it has an identity that the server demands, or needs none.
     var isAdmitted: Bool
     var login = LoginStage.none

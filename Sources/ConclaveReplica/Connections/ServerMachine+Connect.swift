@@ -6,6 +6,11 @@ import ConclaveWire
 ///
 /// Source: ClientProtocol.md, section 2 (order of the decisions) and section 13.
 extension ServerMachine {
+    /// The client has closed a connection before its first bytes are read: it has waited in vain while this server stood still.
+    package mutating func connectionAbandoned(_ id: ConnectionID) {
+        if let slot = slotIndex[id] { slots[slot].isAbandoned = true }
+    }
+
     /// Looks at a connection without a session.
     /// - Returns: whether there may be more to process.
     mutating func processHandshake(_ slot: Int) -> Bool {
@@ -57,6 +62,10 @@ extension ServerMachine {
         slots[slot].statistics.lastOperation = "SESS"
         slots[slot].handshakeHasReadOnly = request.readOnly != nil
         guard role != .none else { return close(slot, .notServing) }
+        // The client has gone on elsewhere, and would lose that connection.
+        if slots[slot].isAbandoned, request.session != .none, slots[slot].decoder.pendingBytes == 0 {
+            return close(slot, .sessionMoved(request.session))
+        }
         guard role != .leader || options.leaderServesClients else { return close(slot, .leaderDoesNotServe) }
         guard role != .readOnly || request.readOnly == true else { return close(slot, .onlyReadOnly) }
         guard request.lastZxidSeen <= tree.lastProcessed else {

@@ -129,6 +129,7 @@ final class ClientLink: ConnectionDelegate {
     let id: ConnectionID
     let address: String
     var login: KerberosConversation?
+    private var hasSpoken = false
     // Weak: a connection may tell its end after the server has gone.
     private weak let driver: ServerDriver?
     // Set directly after the link is made, before anything can call it.
@@ -140,7 +141,11 @@ final class ClientLink: ConnectionDelegate {
         self.driver = driver
     }
 
-    func connection(_ connection: Connection, received bytes: Span<UInt8>) { driver?.received(bytes, on: id) }
+    func connection(_ connection: Connection, received bytes: Span<UInt8>) {
+        if !exchange(&hasSpoken, with: true), connection.hasPeerLeft { driver?.replica.server.connectionAbandoned(id) }
+        driver?.received(bytes, on: id)
+    }
+
     func connectionDrained(_ connection: Connection) { driver?.drained(id) }
     func connection(_ connection: Connection, closed reason: ConclaveTransport.CloseReason) { driver?.closed(self) }
 }

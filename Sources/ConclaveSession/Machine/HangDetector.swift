@@ -36,6 +36,8 @@ struct HangDetector: Sendable {
     )
     /// How long each check has for itself, and how many other servers are asked.
     private static let (headStartMilliseconds, witnessLimit) = (Int64(150), 4)
+    /// A tunnel may have one queue for all connections, so that a check waits behind the client's own requests: at 1 Mbit/s.
+    private static let uploadedBytesPerMillisecond = 125
     /// How long a driver waits for the answer to a check.
     static let longestCheckMilliseconds: Int64 = 5_000
 
@@ -87,7 +89,9 @@ struct HangDetector: Sendable {
     }
 
     /// A server has answered a check.
-    mutating func checked(_ id: UInt32, now: Instant) {
+    ///
+    /// - Parameter sentBytes: of the requests that the present server has not answered.
+    mutating func checked(_ id: UInt32, sentBytes: Int, now: Instant) {
         guard case .checking(var check) = stage, id &- check.id <= check.askedOthers else { return }
         guard id != check.id else { return acquit(now: now) }
         guard check.witness == nil else { return }
@@ -96,7 +100,9 @@ struct HangDetector: Sendable {
         // What has delayed this answer may delay the other one, too.
         let patience =
             isConnecting ? Self.answerMilliseconds << abandoned : Self.checkMilliseconds + 4 * roundTripMilliseconds
+        let upload = Int64(sentBytes / Self.uploadedBytesPerMillisecond)
         deadline = max(
+            check.began.advanced(byMilliseconds: upload),
             check.began.advanced(byMilliseconds: patience),
             now.advanced(byMilliseconds: now.milliseconds(since: check.began) / 2))
     }

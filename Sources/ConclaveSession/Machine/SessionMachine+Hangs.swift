@@ -7,7 +7,9 @@ extension SessionMachine {
     package static var checkMilliseconds: Int64 { HangDetector.longestCheckMilliseconds }
 
     /// A server has answered a ``SessionAction/check(id:_:)``.
-    package mutating func checked(_ id: UInt32, now: Instant) { hangs.checked(id, now: now) }
+    package mutating func checked(_ id: UInt32, now: Instant) {
+        hangs.checked(id, sentBytes: sent.sum(of: \.bytes), now: now)
+    }
 
     /// Whether there is somewhere else to go: the other hosts, or the other addresses of the only one.
     mutating func watchForHang(now: Instant) {

@@ -21,6 +21,9 @@ package struct SequenceRing<Element: SequenceNumbered> {
     @inlinable
     package var first: Element? { count == 0 ? nil : slots[head] }
 
+    /// Cost: a step for each slot.
+    func sum(of value: (Element) -> Int) -> Int { slots.reduce(0) { $0 + ($1.map(value) ?? 0) } }
+
     /// The number must be above that of the last element.
     @inlinable
     package mutating func append(_ element: Element) {

@@ -97,6 +97,15 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(links.takeActions().isEmpty)
     }
 
+    @Test("A peer that speaks TLS is named as such, once")
+    mutating func tls() {
+        for number in UInt64(1)...5 {
+            links.accepted(link(number), now: now)
+            receive([22, 3, 1, 1, 32, 1, 0, 1, 28, 3, 3], on: link(number))
+        }
+        #expect(takeNotes().map { $0.contains("speaks TLS") } == [true])
+    }
+
     @Test("Settings that differ are told once")
     mutating func settings() {
         connectToSecond()

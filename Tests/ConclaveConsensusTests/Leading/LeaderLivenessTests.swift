@@ -291,6 +291,36 @@ struct LeaderLivenessTests {
         #expect(leader.actions() == [.close(links[1], .slow(zxid(1, 1)))])
     }
 
+    @Test(
+        "A learner that is still receiving a proposal has initLimit, or any time if nobody commits without it",
+        arguments: [true, false])
+    func receiving(isCommitted: Bool) throws {
+        var leader = try LeaderHarness(voters: [1, 2, 3]) { $0.leaderTimeoutMilliseconds = 800 }
+        let links = [2, 3].map { (id: Int64) in
+            let (link, info) = (
+                leader.connect(), LearnerInfo(serverID: server(id), configurationVersion: 0, leaseMilliseconds: 0)
+            )
+            leader.deliver(QuorumPacket(.followerInfo, zxid: .zero, data: info.data), on: link)
+            return link
+        }
+        for link in links { leader.ackEpoch(link, current: 0, last: .zero) }
+        for link in links { leader.ack(link, leader.machine.epochStart) }
+        leader.propose()
+        leader.perform { $0.synced(through: zxid(1, 1), now: $1) }
+        if isCommitted { leader.ack(links[0], zxid(1, 1)) }
+        _ = leader.actions()
+        func receive(milliseconds: Int) {
+            for _ in 0..<milliseconds / 200 {
+                leader.advance(milliseconds: 200)
+                for link in links { leader.deliver(QuorumPacket(.ping, data: []), on: link) }
+            }
+        }
+        receive(milliseconds: 19_000)
+        #expect(leader.actions() == [])
+        receive(milliseconds: 9_000)
+        #expect(leader.actions() == (isCommitted ? [.close(links[1], .slow(zxid(1, 1)))] : []))
+    }
+
     @Test("A learner that lags but keeps acknowledging is not slow")
     func lagging() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3])

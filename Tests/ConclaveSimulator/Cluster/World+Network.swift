@@ -41,7 +41,8 @@ extension World {
         if bytes.count > 1, networkRandom.chance(perMille: options.network.splitsPerMille) {
             let cut = 1 + networkRandom.index(below: bytes.count - 1)
             enqueue(Array(bytes[..<cut]), at: arrival, to: other)
-            arrival += delay(from, to)
+            // The pieces travel one behind the other.
+            arrival += delay(from, to) - distance(from, to)
             enqueue(Array(bytes[cut...]), at: arrival, to: other)
         } else {
             enqueue(bytes, at: arrival, to: other)

@@ -81,6 +81,8 @@ package struct EnsembleOptions: Sendable {
     package var observerPort: Int?
     /// How long a learner waits before it dials its leader again.
     package var connectRetryMilliseconds: Int64 = 100
+    /// What TLS and SASL add to the making of a connection.
+    package var handshakeRoundTrips: Int64 = 0
     /// How often it tries.
     package var connectTries = 5
     /// The longest data of a packet that a leader takes from a learner.

@@ -52,7 +52,7 @@ extension ReplicaMachine {
         let patience = candidacy.patienceMilliseconds * (elector.machine.isDispensable ? 1 : 4)
         let isChosen = options.maximumWaitForEpochMilliseconds > EnsembleOptions.defaultWaitForEpochMilliseconds
         return since.advanced(byMilliseconds: max(patience, isChosen ? options.maximumWaitForEpochMilliseconds : 0))
-            .advanced(byMilliseconds: 3 * elector.roundTripMilliseconds)
+            .advanced(byMilliseconds: (2 + options.handshakeRoundTrips) * elector.roundTripMilliseconds)
     }
 
     private mutating func giveWay(_ reason: String) {

@@ -7,8 +7,9 @@ extension ServerMachine {
     /// Whether a request is taken now. If not, its connection is not read until its turn has come, or its writes are answered.
     @inline(__always)
     mutating func admits(_ frame: Range<Int>, _ slot: Int) -> Bool {
-        let hasRoom = budget.hasRoom(for: slots[slot].share)
-        return hasRoom && slots[slot].waiting.isEmpty || !budget.isLimited || weighs(frame, slot, hasRoom: hasRoom)
+        guard budget.isLimited else { return true }
+        if !budget.isCharging { budget.beginRun(slots[slot].share) }
+        return budget.hasRoom && slots[slot].waiting.isEmpty || weighs(frame, slot, hasRoom: budget.hasRoom)
     }
 
     private mutating func weighs(_ frame: Range<Int>, _ slot: Int, hasRoom: Bool) -> Bool {
@@ -18,7 +19,7 @@ extension ServerMachine {
         let isQueued = !slots[slot].waiting.isEmpty && !header.operation.needsQuorum && header.xid >= 0
         if hasRoom, !isQueued { return true }
         let cost = Self.cost(of: header.operation, bytes: frame.count) + costOfAnswer(header.operation, &reader, slot)
-        guard hasRoom || budget.lets(cost, pass: slots[slot].share) else {
+        guard hasRoom || budget.letsPass(cost) else {
             slots[slot].delay = .untilTurn
             budget.postpone(slots[slot].id)
             return false

@@ -136,6 +136,7 @@ extension ServerMachine {
             }
             guard case .established = slots[slot].phase else { return }
         }
+        if slots[slot].delay == .untilAnswered { slots[slot].delay = .none }
     }
 
     private mutating func write(_ answer: Preparer.Answer, _ slot: Int, xid: Int32, received: Instant) {

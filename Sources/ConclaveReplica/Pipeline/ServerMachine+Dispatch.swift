@@ -5,17 +5,15 @@ import ConclaveWire
 /// From received bytes to the operation that answers them.
 extension ServerMachine {
     func canProcess(_ slot: Int) -> Bool {
-        guard slots[slot].output.count < Self.outputHighWaterBytes, !isThrottled else { return false }
-        switch slots[slot].delay {
-        case .none: break
-        case .untilTurn: return false
-        case .untilAnswered: return slots[slot].waiting.isEmpty
+        guard slots[slot].output.count < Self.outputHighWaterBytes, !isThrottled, slots[slot].delay == .none else {
+            return false
         }
         return slots[slot].outstanding == 0 || inFlight.count + learner.awaitedCount < options.outstandingLimit
     }
 
     /// Works through the frames that a connection has sent, as far as limits allow.
     mutating func process(_ slot: Int) {
+        defer { if budget.isCharging { budget.endRun(&slots[slot].share) } }
         while true {
             guard canProcess(slot) || pendingWord(slot) != nil && !slots[slot].isReadingPaused else {
                 hold(slot)
@@ -31,14 +29,11 @@ extension ServerMachine {
             case .established(let session):
                 do throws(FramingError) {
                     guard let range = try slots[slot].decoder.nextFrame() else { return }
-                    slots[slot].delay = .none
                     guard admits(range, slot) else {
                         slots[slot].decoder.putBack(range)
                         return pauseReading(slot)
                     }
-                    let before = budget.total
                     request(slot, session, frame: range, bytes: range.count)
-                    budget.charge(&slots[slot].share, since: before)
                 } catch {
                     guard case .tooLong(let length) = error, Int(length) <= Limits.passedOver.value else {
                         return close(slot, .badFrame("\(error)"))

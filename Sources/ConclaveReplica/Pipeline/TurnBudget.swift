@@ -30,6 +30,9 @@ package struct TurnBudget: Sendable {
     private let limit: Int
     private var turn = 0
     private var totalAtTurn = 0
+    /// The requests of a connection are being taken, which has spent everything above the base in this turn.
+    private(set) var isCharging = false
+    private var runBase = 0
     /// Of reads that have queued behind writes since the last commit or sync: they will all be answered at once.
     private var queued = 0
     private var waiting = RingBuffer<ConnectionID>()
@@ -47,16 +50,22 @@ package struct TurnBudget: Sendable {
 
     mutating func spend(_ cost: Int) { total &+= cost }
 
-    /// Counts what has been spent since `earlier` as that of a connection.
-    func charge(_ share: inout Share, since earlier: Int) {
-        share = Share(turn: turn, spent: spent(of: share) + (total &- earlier))
+    /// What is spent from now on is that of one connection.
+    mutating func beginRun(_ share: Share) {
+        runBase = total &- (share.turn == turn ? share.spent : 0)
+        isCharging = true
     }
 
-    /// Whether a connection may go on, whatever it asks for.
-    func hasRoom(for share: Share) -> Bool { !isSpent && spent(of: share) < limit / 5 }
+    mutating func endRun(_ share: inout Share) {
+        share = Share(turn: turn, spent: total &- runBase)
+        isCharging = false
+    }
+
+    /// Whether that connection may go on, whatever it asks for.
+    var hasRoom: Bool { !isSpent && total &- runBase < limit / 5 }
 
     /// Whether it may go on with a request of that cost although it has no room.
-    func lets(_ cost: Int, pass share: Share) -> Bool { spent(of: share) + cost <= limit / 100 }
+    func letsPass(_ cost: Int) -> Bool { (total &- runBase) + cost <= limit / 100 }
 
     /// Counts a read that is to wait behind a write, unless a turn's worth of them waits already.
     mutating func queues(_ cost: Int) -> Bool {
@@ -73,6 +82,4 @@ package struct TurnBudget: Sendable {
 
     /// Who has waited longest; `nil` when the turn is full.
     mutating func nextWaiting() -> ConnectionID? { isSpent ? nil : waiting.popFirst() }
-
-    private func spent(of share: Share) -> Int { share.turn == turn ? share.spent : 0 }
 }

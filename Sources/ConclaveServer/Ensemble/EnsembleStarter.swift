@@ -60,6 +60,8 @@ enum EnsembleStarter {
         var options = ensemble.options(
             as: id, tickMilliseconds: configuration.tickTimeMilliseconds,
             maximumFrameBytes: configuration.maximumFrameBytes)
+        let peers = ensemble.security
+        options.handshakeRoundTrips = (peers.dialsWithTLS ? 2 : 0) + (peers.offersLogin ? 2 : 0)
         options.settings = MemberSettings(options, server.options)
         return ReplicaMachine(
             options: options, configuration: ensemble.configuration, pending: ensemble.pending,

@@ -78,6 +78,7 @@ struct HangDetector: Sendable {
     }
 
     mutating func answered(sentAt: Instant, now: Instant) {
+        guard roundTripMilliseconds > 0 else { return }
         roundTripMilliseconds = min(roundTripMilliseconds, now.milliseconds(since: sentAt))
     }
 

@@ -19,9 +19,10 @@ extension SessionMachine {
 
     /// Whether the bytes are the answer to a heartbeat and nothing else: a length, and a header with its xid.
     private func isHeartbeat(_ bytes: Span<UInt8>) -> Bool {
-        guard bytes.count < 64, bytes.count == decoder.pendingBytes else { return false }
-        var reader = ByteReader(decoder.buffer, in: (decoder.buffer.count - bytes.count)..<decoder.buffer.count)
-        return (try? reader.readInt32()) == Int32(bytes.count - 4) && (try? reader.readInt32()) == ReservedXid.heartbeat
+        guard (8..<64).contains(bytes.count), bytes[7] == UInt8(truncatingIfNeeded: ReservedXid.heartbeat) else {
+            return false
+        }
+        return bytes[4] == 0xFF && Int(bytes[3]) == bytes.count - 4 && bytes.count == decoder.pendingBytes
     }
 
     /// - Returns: false if more bytes are needed.

@@ -99,13 +99,19 @@ package struct ProcessStatistics: Equatable, Sendable {
     ///
     /// Source: Linux, Documentation/scheduler/sched-stats.rst.
     package static func threadWaitMilliseconds() -> Int64? {
+        #if os(Linux)
         guard let waited = secondNumber(in: "/proc/thread-self/schedstat") else { return nil }
+        // CLOCK_PROCESS_CPUTIME_ID and CLOCK_THREAD_CPUTIME_ID of linux/time.h, which not every platform's module exports.
+        let (process, thread): (clockid_t, clockid_t) = (2, 3)
         func nanoseconds(_ clock: clockid_t) -> Int64 {
             var time = timespec()
             clock_gettime(clock, &time)
             return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
         }
-        return (waited - nanoseconds(CLOCK_PROCESS_CPUTIME_ID) + nanoseconds(CLOCK_THREAD_CPUTIME_ID)) / 1_000_000
+        return (waited - nanoseconds(process) + nanoseconds(thread)) / 1_000_000
+        #else
+        return nil
+        #endif
     }
 
     private static func secondNumber(in path: String) -> Int64? {

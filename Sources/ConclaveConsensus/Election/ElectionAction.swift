@@ -18,7 +18,7 @@ package enum ElectionAction: Equatable, Sendable {
     /// to it that works, look again.
     ///
     /// `isLate`: it looks for whomever, long after the votes that this server settled on must have reached it. It does not
-    /// hear them, or they are not enough for it. Or it has turned to a better candidate.
+    /// hear them, or they are not enough for it.
     case leaderLooking(isLate: Bool)
     /// This server is empty, and the ensemble has a history: it may have lost its part of that.
     case foundHistory

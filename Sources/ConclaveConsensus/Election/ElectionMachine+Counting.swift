@@ -137,6 +137,8 @@ extension ElectionMachine {
         }
         guard looking.finalAt == nil else { return }
         looking.finalAt = now.advanced(byMilliseconds: finalWait(since: looking.startedAt, now: now))
+            // The better vote of a distant server may be on its way.
+            .advanced(byMilliseconds: roundTripMilliseconds)
         phase = .looking(looking)
     }
 

@@ -180,11 +180,7 @@ package struct ElectionMachine: Sendable {
             if ballot.state == .leading {
                 actions.append(.lookingSeen(server))
             } else if server == ballot.vote.leader {
-                // Within a round a proposal only gets better, so this is no old vote: the candidate has found a better one.
-                let hasGivenUp =
-                    notification.round == ballot.round && notification.leader != server
-                    && Ballot(notification).vote.beats(ballot.vote, in: configuration)
-                let isLate = hasGivenUp || now.milliseconds(since: settledAt) >= lateMilliseconds
+                let isLate = now.milliseconds(since: settledAt) >= lateMilliseconds
                 if isLate || ballot.vote.leader != notification.leader || ballot.round != notification.round {
                     actions.append(.leaderLooking(isLate: isLate))
                 }

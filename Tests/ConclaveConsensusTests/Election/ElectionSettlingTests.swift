@@ -143,9 +143,7 @@ struct ElectionSettlingTests: ElectionConversation {
         settleOnThree()
         hear(.looking, leader: 3, zxid: 9, round: 6, from: 3)
         #expect(machine.takeActions().count == 1)
-        hear(.looking, leader: 5, zxid: 9, round: 6, epoch: 4, from: 3)
-        #expect(machine.takeActions().contains(.leaderLooking(isLate: true)))
-        hear(.looking, leader: 5, zxid: 9, round: 5, from: 3)
+        hear(.looking, leader: 5, zxid: 9, round: 6, from: 3)
         #expect(machine.takeActions().contains(.leaderLooking(isLate: false)))
         // Twice as long as a leader of the reference waits for better votes: it must have heard of its election.
         wait(399)

@@ -75,6 +75,8 @@ extension ElectionMachine {
         {
             return decide(ballot.vote, round: round, now: now)
         }
+        // One that votes with borrowed files must not complete the quorum of a leader that lacks what it has heard of.
+        guard !hearsay.isStrict || hearsay.allows(ballot.vote) else { return }
         if isQuorum({ settled[$0]?.agreesSettled(with: ballot) == true }), leads(ballot, in: settled),
             mayFollow(ballot.vote.leader, now: now)
         {

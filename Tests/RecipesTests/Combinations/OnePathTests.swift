@@ -80,22 +80,22 @@ struct OnePathTests {
             let (fair, simple) = (
                 DistributedLock(one, at: live.path), DistributedLock(other, at: live.path, order: .firstCome)
             )
+            func expectMixed(_ form: Comment, _ call: () async throws -> Void) async {
+                let error = await refusal(call)
+                #expect(error?.code == .badArguments, form)
+                #expect(error?.message.contains("fair") == true && error?.message.contains("first-come") == true, form)
+                // The node of a refused call goes after the call has thrown. Until then a try finds the lock taken.
+                await fair.waitUntilClean()
+                await simple.waitUntilClean()
+            }
             // Twice: a session that knows the path asks less.
             for _ in 0..<2 {
-                var errors = [try await fair.withLock { _ in await refusal { _ = try await simple.acquire() } }]
-                await simple.waitUntilClean()
-                errors += try await simple.withLock { _ in
-                    [
-                        await refusal { _ = try await fair.acquire() },
-                        await refusal { _ = try await fair.tryAcquire() },
-                        await refusal { _ = try await MultiLock(one, at: [live.path]).acquire() },
-                        await refusal { _ = try await MasterElection(one, at: live.path).campaign() },
-                    ]
-                }
-                await fair.waitUntilClean()
-                for error in errors {
-                    #expect(error?.code == .badArguments)
-                    #expect(error?.message.contains("fair") == true && error?.message.contains("first-come") == true)
+                try await fair.withLock { _ in await expectMixed("first-come") { _ = try await simple.acquire() } }
+                try await simple.withLock { _ in
+                    await expectMixed("fair") { _ = try await fair.acquire() }
+                    await expectMixed("try") { _ = try await fair.tryAcquire() }
+                    await expectMixed("multi") { _ = try await MultiLock(one, at: [live.path]).acquire() }
+                    await expectMixed("election") { _ = try await MasterElection(one, at: live.path).campaign() }
                 }
             }
             #expect(try await live.names(with: one) == ["_pin"])

@@ -17,7 +17,7 @@ from . import harness, jute, releases
 #: Those that are done quickly come first.
 MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
            "slow_disk", "full_disk", "healing",
-           "tls", "logins", "secure_quorum", "kerberos", "kazoo_suite",
+           "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "configuration", "names", "wide", "admin", "console", "backups",
            "databases", "engines")

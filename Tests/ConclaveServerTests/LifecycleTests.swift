@@ -31,6 +31,24 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: place))
     }
 
+    @Test("A connect request that was given up while the server stood still takes the session from nobody")
+    func abandonedConnect() async throws {
+        let server = try await ZooKeeperServer.startTemporary()
+        let client = try RawClient.connected(port: server.port)
+        var writer = ByteWriter()
+        writer.writeConnectFrame(
+            ConnectRequest(
+                lastZxidSeen: .zero, timeoutMilliseconds: 20_000, session: client.session.session,
+                password: client.session.password, readOnly: false))
+        await server.pause()
+        try RawClient(port: server.port).send(writer.bytes)
+        server.resume()
+        // Connections are accepted in order: when this one has its answer, the other has been read.
+        try RawClient.connected(port: server.port).create("/later")
+        #expect(try client.perform(.exists(path: "/later", watch: false)).header.error == .ok)
+        await server.stop()
+    }
+
     @Test("Several servers run in one process, each with its own data")
     func several() async throws {
         let first = try await ZooKeeperServer.startTemporary()

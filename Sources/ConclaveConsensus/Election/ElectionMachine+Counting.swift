@@ -6,7 +6,13 @@ extension ElectionMachine {
     /// Takes a vote of a voter.
     mutating func count(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         joinEarlierRound(of: notification)
-        guard case .looking(let looking) = phase else { return }
+        guard case .looking(var looking) = phase else { return }
+        // Who looks again leads or follows no longer, also if it votes for nobody.
+        if notification.state == .looking, looking.settled[server] != nil {
+            looking.settled[server] = nil
+            if looking.ballots[server]?.state != .looking { looking.ballots[server] = nil }
+            phase = .looking(looking)
+        }
         // Of a server without a vote nobody wants to know, and the answers would go round in circles.
         if notification.state == .looking, notification.round < round, configuration.isVoter(options.myID) {
             send(looking.proposal, round: round, state: .looking, to: server)

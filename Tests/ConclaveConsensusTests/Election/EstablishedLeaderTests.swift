@@ -10,6 +10,19 @@ struct EstablishedLeaderTests: ElectionConversation {
 
     init() throws { machine = try Self.fourth() }
 
+    @Test("A server with borrowed files follows no leader that lacks what it has heard of", arguments: [7, 9])
+    mutating func borrowedFiles(leadersZxid: Int64) {
+        machine.memory = .borrowed
+        start(zxid: 7, epoch: 1)
+        for server in [1, 2, 3] as [Int64] { hear(.looking, leader: server, zxid: 7, round: 1, epoch: 1, from: server) }
+        hear(.looking, leader: 5, zxid: 9, round: 1, epoch: 1, from: 5)
+        #expect(machine.takeActions().contains(.heardEverybody))
+        for server in [1, 2, 3] as [Int64] {
+            hear(server == 3 ? .leading : .following, leader: 3, zxid: leadersZxid, round: 9, epoch: 1, from: server)
+        }
+        #expect(machine.state == (leadersZxid == 9 ? .following : .looking))
+    }
+
     // MARK: A leader that needs this server
 
     @Test("A leader that lacks only this server gets it when nobody else was found for 200 ms")
@@ -23,6 +36,17 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .following)
         #expect(machine.leader == ServerID(rawValue: 5))
         #expect(machine.round == 5)
+    }
+
+    @Test(
+        "Such a leader that has given up meanwhile does not get it, whomever it votes for", arguments: [5, Int64.min])
+    mutating func leaderInNeedHasGivenUp(vote: Int64) {
+        start(zxid: 7, epoch: 1, round: 6)
+        hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
+        hear(.following, leader: 5, zxid: 7, round: 5, epoch: 1, from: 1)
+        hear(.looking, leader: vote, zxid: 7, round: 6, epoch: 1, from: 5)
+        wait(1_000)
+        #expect(machine.state == .looking)
     }
 
     @Test("A leader that lacks more than this server does not get it")

@@ -191,7 +191,7 @@ let package = Package(
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveIdentity", "ConclaveConsensus", "ConclaveReplica",
                 "ConclaveSystem", "ConclaveTLS", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
-                "ConclaveCommandKit", "TestLanes", "ConclaveKerberos",
+                "ConclaveCommandKit", "TestLanes", "ConclaveKerberos", "ConclaveTree",
             ],
             swiftSettings: strict),
         .testTarget(

@@ -185,7 +185,7 @@ extension ZooKeeperError.Code: CustomStringConvertible {
         .noWatcher: ("NoWatcher", "there is no such watch"),
         .requestTimeout: ("RequestTimeout", "no answer in time; the outcome is unknown"),
         .reconfigurationDisabled: ("ReconfigDisabled", "dynamic reconfiguration is off"),
-        .saslRequired: ("SessionClosedRequireSaslAuth", "the server wants SASL authentication"),
+        .saslRequired: ("SessionClosedRequireSaslAuth", "the server wants authentication, by SASL or by a certificate"),
         .quotaExceeded: ("QuotaExceeded", "the quota would be exceeded"),
         .throttled: ("ThrottledOp", "the server shed the request"),
         .closed: ("Closed", "the client is closed"),

@@ -1,5 +1,7 @@
 import CConclaveSecurity
+import ConclaveCore
 import ConclaveIdentity
+import ConclaveSystem
 
 /// The library's objects for one side of one login. Every call may block; one thread at a time.
 final class KerberosContext {
@@ -10,6 +12,11 @@ final class KerberosContext {
     private var credential: OpaquePointer?
     private var context: OpaquePointer?
 
+    /// Whether the last step has failed because no KDC has answered.
+    private(set) var hasMissedKDC = false
+
+    /// `KRB5_KDC_UNREACH`, `KRB5_REALM_CANT_RESOLVE` and `KRB5KDC_ERR_SVC_UNAVAILABLE`.
+    private static let outages: [Int32] = [-1_765_328_228, -1_765_328_164, -1_765_328_355]
     private static let (mutual, integrity, anonymous): (UInt32, UInt32, UInt32) = (2, 32, 64)
 
     /// A server's.
@@ -25,6 +32,12 @@ final class KerberosContext {
         try name("\(service)@\(host)", as: functions.GSS_C_NT_HOSTBASED_SERVICE)
         // Tickets of its own, so that those of whoever runs the program are neither used nor replaced.
         if let keytab {
+            // The library would speak of a missing credentials cache. A name with a colon says its own kind.
+            if !keytab.contains(":") {
+                do { _ = try PrivateFile.read(keytab, limitBytes: Limits.keyFile.value) } catch {
+                    throw SecurityError("Kerberos: the keytab \(error)")
+                }
+            }
             try acquire(nil, usage: 1, [("client_keytab", keytab), ("ccache", "MEMORY:conclave-" + keytab)])
         }
     }
@@ -39,10 +52,11 @@ final class KerberosContext {
 
     func initiate(_ token: [UInt8]) throws(SecurityError) -> (bytes: [UInt8], goesOn: Bool) {
         var granted: UInt32 = 0
-        let step = try library.call(token) {
-            functions.gss_init_sec_context(
-                &$0, credential, &context, service, functions.gss_mech_krb5, Self.mutual | Self.integrity, 0, nil, &$1,
-                nil, &$2, &granted, nil)
+        let step = try library.call(token) { detail, input, output in
+            defer { hasMissedKDC = Self.outages.contains(Int32(bitPattern: detail)) }
+            return functions.gss_init_sec_context(
+                &detail, credential, &context, service, functions.gss_mech_krb5, Self.mutual | Self.integrity, 0, nil,
+                &input, nil, &output, &granted, nil)
         }
         guard step.goesOn || granted & Self.mutual != 0 else {
             throw SecurityError("Kerberos: mutual authentication of the server failed")

@@ -1,4 +1,5 @@
 import ConclaveIdentity
+import ConclaveSystem
 
 /// What a server accepts tickets with.
 package struct KerberosService: Sendable {
@@ -10,6 +11,15 @@ package struct KerberosService: Sendable {
     package init(_ keys: KerberosKeys, _ names: KerberosNames) throws(SecurityError) {
         _ = try KerberosContext(accepting: keys)
         (self.keys, self.names, realm) = (keys, names, try GSS.shared.get().defaultRealm)
+    }
+
+    /// Why the library may be unable to remember the tickets that it has seen, without which it accepts none. Blocks.
+    package static func replayCacheProblem(in environment: [String: String]) -> String? {
+        guard environment["KRB5RCACHENAME"] == nil, environment["KRB5RCACHETYPE"] == nil else { return nil }
+        let folder = environment["KRB5RCACHEDIR"] ?? environment["TMPDIR"] ?? "/var/tmp"
+        return FileDisk().obstacleToWriting(in: folder).map {
+            "Kerberos cannot write its replay cache in \(folder) (\($0)), so nobody gets in by it; set KRB5RCACHEDIR"
+        }
     }
 }
 
@@ -23,8 +33,8 @@ package struct KerberosService: Sendable {
 package final class KerberosConversation: @unchecked Sendable {
     private enum Stage {
         case accepting(KerberosService)
-        case proven(KerberosContext, principal: String, user: String)
-        case offered(KerberosContext, principal: String, user: String)
+        case proven(KerberosContext, user: String)
+        case offered(KerberosContext, user: String)
         case dialling(service: String, host: String, keytab: String?)
         case awaitingProof(KerberosContext)
         case awaitingOffer(KerberosContext)
@@ -51,27 +61,30 @@ package final class KerberosConversation: @unchecked Sendable {
             let context = try KerberosContext(accepting: service.keys)
             let (principal, proof) = try context.accept(token)
             stage = .proven(
-                context, principal: principal, user: try service.names.id(of: principal, defaultRealm: service.realm))
+                context, user: try service.names.id(of: principal, defaultRealm: service.realm))
             return proof.isEmpty ? try step([]) : .send(proof)
-        case .proven(let context, let principal, let user):
-            stage = .offered(context, principal: principal, user: user)
+        case .proven(let context, let user):
+            stage = .offered(context, user: user)
             return .send(try context.wrap(Self.noLayer))
-        case .offered(let context, let principal, let user):
+        case .offered(let context, let user):
             let choice = try context.unwrap(token)
             guard choice.count >= 4, choice[0] == 1 else {
                 throw SecurityError("the client wants a SASL security layer")
             }
-            guard choice.count == 4 || choice[4...].elementsEqual(principal.utf8) else {
-                throw SecurityError("nobody may act for another user")
-            }
+            // A name behind the choice says for whom the client wants to act. As at Apache's server it is itself all the same.
             return .accepted(user: user)
         case .dialling(let service, let host, let keytab):
             stage = .awaitingProof(try KerberosContext(dialling: service, at: host, keytab: keytab))
             return try step([])
         case .awaitingProof(let context):
-            let (answer, goesOn) = try context.initiate(token)
-            stage = goesOn ? .awaitingProof(context) : .awaitingOffer(context)
-            return .send(answer)
+            do {
+                let (answer, goesOn) = try context.initiate(token)
+                stage = goesOn ? .awaitingProof(context) : .awaitingOffer(context)
+                return .send(answer)
+            } catch {
+                guard context.hasMissedKDC else { throw error }
+                return .outage(error.description)
+            }
         case .awaitingOffer(let context):
             let offer = try context.unwrap(token)
             guard offer.count == 4, offer[0] & 1 == 1 else {

@@ -12,7 +12,7 @@ package struct ServerMachine: Sendable {
     /// Bytes waiting for one connection above which no more of its requests are processed.
     static let outputHighWaterBytes = 1 << 20
 
-    package let options: ServerOptions
+    package internal(set) var options: ServerOptions
     package internal(set) var tree: DataTree
     package internal(set) var watches: WatchTable
     package internal(set) var statistics = ServerStatistics()

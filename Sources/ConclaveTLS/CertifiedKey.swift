@@ -23,12 +23,12 @@ package struct CertifiedKey: Sendable {
     /// Reads what ``pem()`` has made. Blocks.
     package init(file: String) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
-        let store = try KeyStore(StoreFile(file), .key, library)
-        let (key, index) = try store.pair(among: store.certificates, path: file)
+        let own = try OwnKey(StoreFile(file), library)
+        let key = own.key
         // The identifier of the curve.
         guard key.use({ library.encode($0, library.i2d_PUBKEY) }).contains([0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7])
         else { throw SecurityError("the key in \(file) is not on the curve P-256") }
-        certificate = try Certificate(der: store.certificates[index].use { library.encode($0, library.i2d_X509) })
+        certificate = own.certificate
         (self.key, self.library) = (key, library)
     }
 
@@ -40,6 +40,16 @@ package struct CertifiedKey: Sendable {
         let der = wrapped?.use { library.encode($0, library.i2d_PKCS8_PRIV_KEY_INFO) } ?? []
         try library.check(der.count, "cannot write a key")
         return PEM.text("PRIVATE KEY", der) + certificatePEM
+    }
+
+    /// As a CA: a revocation list in PEM that names these certificates and what earlier lists have named.
+    package func revocationList(
+        of certificates: [Certificate], after earlier: [RevocationList] = [], at now: CalendarTime
+    ) throws(SecurityError) -> String {
+        let der = try RevocationList.der(of: certificate, revoking: certificates, after: earlier, at: now) {
+            body throws(SecurityError) in try Self.sign(body, with: key, library)
+        }
+        return PEM.text(RevocationList.label, der)
     }
 
     private static func makeKey(_ library: OpenSSL) throws(SecurityError) -> Owned {

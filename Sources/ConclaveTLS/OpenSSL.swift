@@ -18,7 +18,7 @@ struct OpenSSL: @unchecked Sendable {
     }
     private static let packages = "openssl@3 (Homebrew) or openssl3 (MacPorts)"
     #else
-    private static let files = ["libssl.so.3", "libssl.so.1.1"]
+    private static let files = ["libssl.so.3", "libssl.so.4", "libssl.so.1.1"]
     private static let packages = "libssl3 (Debian, Ubuntu) or openssl-libs (Fedora, RHEL)"
     #endif
 
@@ -52,14 +52,37 @@ struct OpenSSL: @unchecked Sendable {
 
     @inline(__always)
     subscript<Function>(dynamicMember name: KeyPath<conclave_tls_functions, Function?>) -> Function {
-        // Loading has found every function but the one that `loadOldCiphers` asks for.
+        // Loading has found every function but the one that `decrypt` asks for.
         functions.pointee[keyPath: name]!
     }
 
-    /// Makes RC2 available, which older versions of Java use in PKCS12 files.
-    func loadOldCiphers() {
-        guard let load = functions.pointee.OSSL_PROVIDER_load, load(nil, "legacy") != nil else { return }
-        _ = load(nil, "default")
+    /// Runs a step that needs a password. The ciphers of older files (RC2, DES) are loaded when one is missing.
+    ///
+    /// - Parameter wrongPassword: what is thrown unless the library lacks the algorithm.
+    func decrypt<Value>(or wrongPassword: SecurityError, _ step: () -> Value?) throws(SecurityError) -> Value {
+        self.ERR_clear_error()
+        if let value = step() { return value }
+        var reasons = takeReasons()
+        let isLacking = {
+            ["unsupported", "unknown", "cipherinit", "mac generation"].contains { reasons.contains($0) }
+        }
+        guard isLacking() else { throw wrongPassword }
+        if let load = functions.pointee.OSSL_PROVIDER_load, load(nil, "legacy") != nil {
+            _ = load(nil, "default")
+            if let value = step() { return value }
+            reasons = takeReasons()
+            // One wrong password in 256 yields bytes with a valid padding, which the library calls unsupported.
+            guard isLacking(), reasons != "unsupported" else { throw wrongPassword }
+        }
+        throw SecurityError("this OpenSSL lacks the algorithm that protects it (\(reasons))")
+    }
+
+    /// Takes over a stack and its objects.
+    func take(stack: OpaquePointer, free: Owned.Free) -> [Owned] {
+        defer { self.OPENSSL_sk_free(stack) }
+        var objects: [Owned] = []
+        while let object = Owned(self.OPENSSL_sk_shift(stack), free) { objects.append(object) }
+        return objects
     }
 
     /// Empties this thread's queue of errors.
@@ -100,7 +123,37 @@ struct OpenSSL: @unchecked Sendable {
         }
     }
 
-    func certificate(_ der: [UInt8]) -> Owned? { decode(der, free: self.X509_free) { self.d2i_X509_bio($0, nil) } }
+    func certificate(_ der: [UInt8]) throws(SecurityError) -> Owned {
+        guard let object = decode(der, free: self.X509_free, { self.d2i_X509_bio($0, nil) }) else {
+            throw SecurityError("a certificate in it cannot be read: \(takeReasons())")
+        }
+        return object
+    }
+
+    func privateKey(_ der: [UInt8]) throws(SecurityError) -> Owned {
+        guard let object = decode(der, free: self.EVP_PKEY_free, { self.d2i_PrivateKey_bio($0, nil) }) else {
+            throw SecurityError("the key in it cannot be read: \(takeReasons())")
+        }
+        return object
+    }
+
+    func isKey(_ key: Owned, of certificate: Owned) -> Bool {
+        defer { self.ERR_clear_error() }
+        return key.use { key in certificate.use { self.X509_check_private_key($0, key) } } == 1
+    }
+
+    /// Whether a certificate is for a name or an address. Names are never looked up.
+    func isCertificate(_ certificate: Owned, for host: String) -> Bool {
+        let result = certificate.use { certificate in
+            switch CertificateDraft.Host(host) {
+            case .address(let bytes): self.X509_check_ip(certificate, bytes, bytes.count, 0)
+            case .name(let name): self.X509_check_host(certificate, name, name.utf8.count, Self.noPartialWildcards, nil)
+            }
+        }
+        return result == 1
+    }
+
+    static let noPartialWildcards: UInt32 = 4
 }
 
 /// One reference to an object of the library, which counts its references atomically.

@@ -6,8 +6,10 @@ final class RecordWindow {
     /// What has come from the peer. Valid only during a call of the engine.
     var incoming = UnsafeRawBufferPointer(start: nil, count: 0)
     var outgoing: [UInt8] = []
-    /// The certificate at which verification has failed; the library does not keep it.
-    private(set) var refused: Certificate?
+    /// The library finds it through the BIO.
+    let check: PeerCheck
+
+    init(_ check: PeerCheck) { self.check = check }
 
     /// Makes a BIO that must not outlive this window.
     func makeBIO() -> OpaquePointer? {
@@ -17,14 +19,11 @@ final class RecordWindow {
         return bio
     }
 
-    /// Hears the library's verdict on each certificate, and leaves it as it is.
-    static let witness: @convention(c) (Int32, OpaquePointer?) -> Int32 = { verdict, check in
-        guard verdict != 1 else { return verdict }
+    /// What the library calls to verify a peer's certificates.
+    static let verify: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = { check, _ in
         let connection = library.X509_STORE_CTX_get_ex_data(check, library.SSL_get_ex_data_X509_STORE_CTX_idx())
-        let der = library.encode(library.X509_STORE_CTX_get_current_cert(check), library.i2d_X509)
-        // It only makes the message better.
-        if let connection { window(of: library.SSL_get_rbio(connection))?.refused = try? Certificate(der: der) }
-        return verdict
+        guard let connection, let window = window(of: library.SSL_get_rbio(connection)) else { return 0 }
+        return window.check.judge(check, library) ? 1 : 0
     }
 
     // Never changed after it is made.

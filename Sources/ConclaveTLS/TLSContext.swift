@@ -5,30 +5,45 @@ import Synchronization
 /// Keys and rules as they were when their files were read. Shared by connections, on any thread.
 package final class TLSContext: Sendable {
     package let settings: TLSSettings
-    /// Our own; `nil` for a client without one.
-    package let certificate: Certificate?
+    package let trust: TrustStore
+    let own: OwnKey?
     let library: OpenSSL
     let object: Owned
+    /// Names of cipher suites that the library does not have.
+    let unknownSuites: [String]
     /// The last session with each server, for a cheaper handshake.
     private let sessions = Mutex<[String: Owned]>([:])
 
     private static let sessionLimit = 256
 
     /// Reads the files. Blocks.
-    package init(_ settings: TLSSettings) throws(SecurityError) {
+    package convenience init(_ settings: TLSSettings) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
+        let trust = try TrustStore(settings, library)
+        try self.init(settings, Self.ownKey(settings, library), trust, library)
+    }
+
+    init(_ settings: TLSSettings, _ own: OwnKey?, _ trust: TrustStore, _ library: OpenSSL) throws(SecurityError) {
         library.ERR_clear_error()
         guard let object = Owned(library.SSL_CTX_new(library.TLS_method()), library.SSL_CTX_free) else {
             throw SecurityError("cannot set TLS up: \(library.takeReasons())")
         }
-        (self.settings, self.library, self.object) = (settings, library, object)
-        certificate = try object.use { context throws(SecurityError) in
+        (self.settings, self.own, self.trust, self.library, self.object) = (settings, own, trust, library, object)
+        unknownSuites = try object.use { context throws(SecurityError) in
             let setup = ContextSetup(library: library, context: context, settings: settings)
             try setup.setRules()
-            try setup.setCiphers()
-            try setup.setTrust()
-            return try setup.setKey()
+            try setup.setTrust(trust)
+            if let own { try setup.setKey(own) }
+            return try setup.setCiphers()
         }
+    }
+
+    /// Our own; `nil` for a client without one.
+    package var certificate: Certificate? { own?.certificate }
+
+    static func ownKey(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) -> OwnKey? {
+        guard let file = settings.keyStore else { return nil }
+        return try OwnKey(file, certificateFile: settings.certificateFile, for: settings.uses, library)
     }
 
     /// Each is tried once, so that one which the server refuses does no more harm.
@@ -48,6 +63,7 @@ private struct ContextSetup {
         case mode = 33
         case sessionCache = 44
         case addToChain = 89
+        case automaticGroups = 118
         case lowestVersion = 123
         case highestVersion = 124
     }
@@ -65,21 +81,36 @@ private struct ContextSetup {
         _ = control(.mode, noAutomaticChain | releaseIdleBuffers)
         let (noCompression, serversOrder, noRenegotiation): (UInt64, UInt64, UInt64) = (1 << 17, 1 << 22, 1 << 30)
         _ = library.SSL_CTX_set_options(context, noCompression | serversOrder | noRenegotiation)
+        // Suites with DHE need parameters.
+        _ = control(.automaticGroups, 1)
         // Sessions are resumed by tickets, which cost a server no memory.
         _ = control(.sessionCache, 0)
         try library.check(library.SSL_CTX_set_num_tickets(context, 1), "cannot set tickets up")
         try library.check(library.SSL_CTX_set_session_id_context(context, "conclave", 8), "cannot set sessions up")
     }
 
-    func setCiphers() throws(SecurityError) {
+    /// - Returns: the suites that were left out.
+    func setCiphers() throws(SecurityError) -> [String] {
         var older = ["ECDHE+AESGCM", "ECDHE+CHACHA20"]
         var newer = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"]
         let key = settings.keyPrefix + "ciphersuites"
         if !settings.cipherSuites.isEmpty { (older, newer) = ([], []) }
-        for suite in settings.cipherSuites {
+        var unknown: [String] = []
+        // Java's lists end with a value that signals something, and is no suite.
+        for suite in settings.cipherSuites where !suite.hasSuffix("_SCSV") {
             let name = String(library: library.OPENSSL_cipher_name(suite))
-            guard name != "(NONE)" else { throw SecurityError("\(key): OpenSSL does not know \(suite)") }
-            if suite.contains("_WITH_") { older.append(name) } else { newer.append(name) }
+            // The library also has names for suites that it was built without.
+            if name == "(NONE)" || suite.contains("_WITH_") && library.SSL_CTX_set_cipher_list(context, name) != 1 {
+                library.ERR_clear_error()
+                unknown.append(suite)
+            } else if suite.contains("_WITH_") {
+                older.append(name)
+            } else {
+                newer.append(name)
+            }
+        }
+        if older.isEmpty, newer.isEmpty, let suite = unknown.first {
+            throw SecurityError("\(key): OpenSSL does not know \(suite)")
         }
         // A version for which no suite is named is not spoken.
         let lowest = older.isEmpty ? .tls13 : settings.versions.lowerBound
@@ -88,52 +119,31 @@ private struct ContextSetup {
         try library.check(control(.lowestVersion, lowest.rawValue), "cannot set the lowest version")
         try library.check(control(.highestVersion, highest.rawValue), "cannot set the highest version")
         try library.check(library.SSL_CTX_set_ciphersuites(context, newer.joined(separator: ":")), key)
-        guard !older.isEmpty else { return }
+        guard !older.isEmpty else { return unknown }
         let list = older.joined(separator: ":") + ":!aNULL:!eNULL"
         try library.check(library.SSL_CTX_set_cipher_list(context, list), key)
+        return unknown
     }
 
-    func setTrust() throws(SecurityError) {
-        let asksClients = settings.clientAuthentication == .want || settings.clientAuthentication == .need
+    func setTrust(_ trust: TrustStore) throws(SecurityError) {
+        library.SSL_CTX_set_cert_verify_callback(context, RecordWindow.verify, nil)
+        guard settings.clientAuthentication == .want || settings.clientAuthentication == .need else { return }
+        // Anybody can get a certificate from one of the system's authorities.
         guard let file = settings.trustStore else {
-            // Anybody can get a certificate from one of the system's authorities.
-            guard !asksClients else { throw SecurityError("\(settings.keyPrefix)trustStore.location is missing") }
-            return try library.check(library.SSL_CTX_set_default_verify_paths(context), "the system's authorities")
+            throw SecurityError("\(settings.keyPrefix)trustStore.location is missing")
         }
-        let (found, store) = (try KeyStore(file, .certificates, library), library.SSL_CTX_get_cert_store(context))
         // The names help a client to choose among its keys, but a long list does not fit into a handshake.
-        let namesAuthorities = asksClients && found.certificates.count <= 64
-        for certificate in found.certificates {
-            try library.check(certificate.use { library.X509_STORE_add_cert(store, $0) }, file.path)
-            guard namesAuthorities else { continue }
+        for certificate in trust.objects where trust.objects.count <= 64 {
             try library.check(certificate.use { library.SSL_CTX_add_client_CA(context, $0) }, file.path)
         }
-        let (trustIntermediates, checkWholeChain): (UInt, UInt) = (0x80000, 4 | 8)
-        try library.check(library.X509_STORE_set_flags(store, trustIntermediates), file.path)
-        guard settings.checksRevocation else { return }
-        guard !found.revocations.isEmpty else {
-            throw SecurityError("\(settings.keyPrefix)crl=true, but \(file.path) has no revocation list in PEM")
-        }
-        for list in found.revocations {
-            try library.check(list.use { library.X509_STORE_add_crl(store, $0) }, file.path)
-        }
-        try library.check(library.X509_STORE_set_flags(store, checkWholeChain), file.path)
     }
 
-    func setKey() throws(SecurityError) -> Certificate? {
-        guard let file = settings.keyStore else { return nil }
-        let store = try KeyStore(file, .key, library)
-        var chain = store.certificates
-        if let path = settings.certificateFile {
-            chain = try KeyStore(StoreFile(path), .certificates, library).certificates
-        }
-        let (key, index) = try store.pair(among: chain, path: file.path)
-        let own = chain.remove(at: index)
-        try library.check(own.use { library.SSL_CTX_use_certificate(context, $0) }, file.path)
-        try library.check(key.use { library.SSL_CTX_use_PrivateKey(context, $0) }, file.path)
-        for certificate in chain { try library.check(certificate.use { control(.addToChain, 1, $0) }, file.path) }
-        do { return try Certificate(der: own.use { library.encode($0, library.i2d_X509) }) } catch {
-            throw SecurityError("the certificate of \(file.path): \(error)")
+    func setKey(_ own: OwnKey) throws(SecurityError) {
+        let path = settings.ownFile
+        try library.check(own.chain[0].use { library.SSL_CTX_use_certificate(context, $0) }, path)
+        try library.check(own.key.use { library.SSL_CTX_use_PrivateKey(context, $0) }, path)
+        for certificate in own.chain.dropFirst() {
+            try library.check(certificate.use { control(.addToChain, 1, $0) }, path)
         }
     }
 }

@@ -11,26 +11,21 @@ extension TLSEngine {
     }
 
     func failure() -> SecurityError {
-        let (reasons, verdict) = (library.takeReasons(), library.SSL_get_verify_result(connection))
-        // A stranger chooses what stands in a certificate.
-        return SecurityError(String((verdict == 0 ? explain(reasons) : explain(verdict)).prefix(1_000)).visible())
+        let reasons = library.takeReasons()
+        guard let (leaf, result) = window.check.verdict, case .failure(let refusal) = result else {
+            return SecurityError(String(explain(reasons).prefix(1_000)).visible())
+        }
+        return error(refusal, of: leaf)
     }
 
-    /// - Parameter verdict: one of the library's `X509_V_ERR_…`.
-    private func explain(_ verdict: Int) -> String {
-        let text = String(library: library.X509_verify_cert_error_string(verdict))
-        guard let refused = window.refused else { return "the certificate of \(peerName) is refused: \(text)" }
-        let certificate = "the certificate of \(peerName) (\(refused.subject))"
-        switch (verdict, role) {
-        case (9, _): return "\(certificate) is not valid before \(refused.start)"
-        case (10, _): return "\(certificate) expired on \(refused.end)"
-        case (2, _), (7, _), (18...21, _):
-            let store = context.settings.trustStore?.path ?? "the system's store"
-            return "\(certificate) is not signed by a CA in \(store)"
-        case (62, .dialling(let host, _)), (64, .dialling(let host, _)):
-            return "the certificate of \(peerName) is not for \"\(host)\": it names \(refused.names)"
-        default: return "\(certificate) is refused: \(text)"
+    /// Says of the peer's certificate why it is refused.
+    package func error(_ refusal: CertificateRefusal, of leaf: Certificate) -> SecurityError {
+        var text = "the certificate of \(peerName) (\(leaf.owner.prefix(300))) \(refusal.predicate(of: leaf))"
+        if refusal.reason == .wrongHost, case .dialling(let host, _) = role {
+            text = "the certificate of \(peerName) is not for \"\(host)\": it names \(leaf.names)"
         }
+        // A stranger chooses what stands in a certificate.
+        return SecurityError(String(text.prefix(1_000)).visible())
     }
 
     private func explain(_ reasons: String) -> String {
@@ -62,4 +57,6 @@ extension TLSEngine {
 
     /// What a port for TLS says of other bytes.
     package static let plainClient = SecurityError("not TLS: is this a client without TLS?")
+    /// What it sends there: the fatal alert `protocol_version`.
+    package static let alertToPlainClient: [UInt8] = [0x15, 3, 3, 0, 2, 2, 70]
 }

@@ -16,22 +16,29 @@ package final class TLSEngine {
 
     package let role: Role
     /// The verified certificate of the peer, after the handshake; `nil` for a client that has shown none.
-    package private(set) var peer: Certificate?
+    package var peer: Certificate? { peerPath?.certificates[0] }
+    /// The same with its issuers.
+    package private(set) var peerPath: CertificatePath?
     /// Whether the peer has said that it sends nothing more.
     package private(set) var hasEnded = false
     let context: TLSContext
     let library: OpenSSL
     let connection: OpaquePointer
-    let window = RecordWindow()
+    let window: RecordWindow
     private var isOpen = false
     /// What came behind the end of the handshake.
     private var unread: [UInt8] = []
 
     private static let recordBytes = 16 << 10
     private static let (wantsToRead, peerHasEnded): (Int32, Int32) = (2, 6)
-    static let noPartialWildcards: UInt32 = 4
 
-    package init(_ context: TLSContext, _ role: Role) throws(SecurityError) {
+    package convenience init(_ context: TLSContext, _ role: Role) throws(SecurityError) {
+        try self.init(context, role, trust: context.trust)
+    }
+
+    /// - Parameter trust: `nil` only where a context talks to itself.
+    init(_ context: TLSContext, _ role: Role, trust: TrustStore?) throws(SecurityError) {
+        window = RecordWindow(PeerCheck(trust, as: role == .accepting ? .client : .server))
         let library = context.library
         library.ERR_clear_error()
         guard let connection = context.object.use({ library.SSL_new($0) }) else {
@@ -45,10 +52,10 @@ package final class TLSEngine {
         case .accepting:
             let demand = context.settings.clientAuthentication ?? .need
             let mode = demand == .need ? verify | require : demand == .want ? verify : 0
-            library.SSL_set_verify(connection, mode, RecordWindow.witness)
+            library.SSL_set_verify(connection, mode, nil)
             library.SSL_set_accept_state(connection)
         case .dialling(let host, _):
-            library.SSL_set_verify(connection, verify, RecordWindow.witness)
+            library.SSL_set_verify(connection, verify, nil)
             library.SSL_set_connect_state(connection)
             try expect(host)
             _ = context.takeSession(with: peerName)?.use { library.SSL_set_session(connection, $0) }
@@ -70,15 +77,10 @@ package final class TLSEngine {
             guard library.SSL_get_error(connection, result) == Self.wantsToRead else { throw failure() }
             return false
         }
-        if let shown = Owned(library.SSL_get1_peer_certificate(connection), library.X509_free) {
-            do { peer = try Certificate(der: shown.use { library.encode($0, library.i2d_X509) }) } catch {
-                throw SecurityError("the certificate of \(peerName): \(error)")
-            }
+        if isResumed, let shown = Owned(library.SSL_get1_peer_certificate(connection), library.X509_free) {
+            window.check.judge(resumed: try Certificate(der: shown.use { library.encode($0, library.i2d_X509) }))
         }
-        // The library does not look at the certificate of a resumed session again.
-        if let peer, peer.end < CalendarTime(SystemClock.wallTime()) {
-            throw SecurityError("the certificate of \(peerName) expired on \(peer.end)")
-        }
+        do { peerPath = try window.check.verdict?.result.get() } catch { throw failure() }
         isOpen = true
         return true
     }
@@ -150,14 +152,9 @@ package final class TLSEngine {
 
     /// Whether the peer's certificate is for a name or an address. Names are never looked up.
     package func isPeer(at host: String) -> Bool {
-        let result = Owned(library.SSL_get1_peer_certificate(connection), library.X509_free)?.use { certificate in
-            switch CertificateDraft.Host(host) {
-            case .address(let bytes): library.X509_check_ip(certificate, bytes, bytes.count, 0)
-            case .name(let name):
-                library.X509_check_host(certificate, name, name.utf8.count, Self.noPartialWildcards, nil)
-            }
-        }
-        return result == 1
+        Owned(library.SSL_get1_peer_certificate(connection), library.X509_free).map {
+            library.isCertificate($0, for: host)
+        } ?? false
     }
 
     /// How many records one key seals. AES-GCM is good for 2^24.5 (RFC 8446, 5.5), and the library does not count.
@@ -185,7 +182,7 @@ package final class TLSEngine {
             let serverName: Int32 = 55
             try library.check(library.SSL_ctrl(connection, serverName, 0, name), attempt)
             guard context.settings.verifiesHost else { return }
-            library.X509_VERIFY_PARAM_set_hostflags(parameters, Self.noPartialWildcards)
+            library.X509_VERIFY_PARAM_set_hostflags(parameters, OpenSSL.noPartialWildcards)
             try library.check(library.X509_VERIFY_PARAM_set1_host(parameters, name, name.utf8.count), attempt)
         }
     }

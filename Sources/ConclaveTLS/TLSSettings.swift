@@ -31,14 +31,19 @@ package struct TLSSettings: Hashable, Sendable {
     package var checksRevocation = false
     /// What the names of the keys begin with, for messages.
     package var keyPrefix = "ssl."
+    /// The sides of a connection on which the own certificate is shown.
+    package var uses: [Certificate.Use] = []
+    /// Between servers, where the others judge the own certificate as this side judges theirs: the hosts of which it has to
+    /// name one, or none if they do not look.
+    package var peersExpect: [String]?
 
     package init() {}
 
-    /// Every file that is read.
-    var files: [String] {
-        [keyStore?.path, keyStore?.passwordPath, certificateFile, trustStore?.path, trustStore?.passwordPath]
-            .compactMap { $0 }
-    }
+    var keyFiles: [String] { [keyStore?.path, keyStore?.passwordPath, certificateFile].compactMap { $0 } }
+    var trustFiles: [String] { [trustStore?.path, trustStore?.passwordPath].compactMap { $0 } }
+
+    /// The file with the own certificate, for messages.
+    package var ownFile: String { certificateFile ?? keyStore?.path ?? "" }
 }
 
 /// A file with keys or certificates: PEM, PKCS12 or JKS.

@@ -3,39 +3,86 @@ import ConclaveSystem
 import Synchronization
 
 /// The context for new connections, made again when its files change. Connections keep the one that they began with.
+///
+/// Key and trust store are replaced each on its own, and only by what has no new ``TLSFlaw``: a bad certificate must not hold a
+/// new revocation list back.
 package final class TLSSource: Sendable {
-    package enum Change: Equatable, Sendable {
-        case none
-        case reloaded
-        /// The old context stays, until the files change again.
-        case failed(SecurityError)
+    package struct Change: Equatable, Sendable {
+        /// Whether there is a new context.
+        package var isReloaded = false
+        /// Why something that has changed is not in use.
+        package var problem: SecurityError?
+        /// What is odd about that which is.
+        package var remarks: [String] = []
+
+        package static let none = Change()
+        package static let reloaded = Change(isReloaded: true)
     }
 
-    private let state: Mutex<(context: TLSContext, stamps: [PrivateFile.Stamp?])>
+    private typealias Stamps = (key: [PrivateFile.Stamp?], trust: [PrivateFile.Stamp?])
+
+    private struct State {
+        var context: TLSContext
+        /// Of the files that it was made of, and of those that were last looked at.
+        var used: Stamps
+        var seen: Stamps
+        /// When a certificate that has come too early begins.
+        var retry: CalendarTime?
+    }
+
+    private let state: Mutex<State>
     private let isLooking = Atomic(false)
 
     /// Reads the files. Blocks.
     package init(_ settings: TLSSettings) throws(SecurityError) {
         // Before the files are read: a change in between is then seen the next time.
-        let stamps = settings.files.map(PrivateFile.stamp)
-        state = Mutex((try TLSContext(settings), stamps))
+        let stamps = Self.stamps(settings)
+        state = Mutex(State(context: try TLSContext(settings), used: stamps, seen: stamps))
     }
 
     package var context: TLSContext { state.withLock { $0.context } }
 
     /// Looks whether the files have changed, and reads them if so. Blocks.
-    package func refresh() -> Change {
-        let (settings, known) = state.withLock { ($0.context.settings, $0.stamps) }
-        let stamps = settings.files.map(PrivateFile.stamp)
-        guard stamps != known else { return .none }
-        do {
-            let context = try TLSContext(settings)
-            state.withLock { $0 = (context, stamps) }
-            return .reloaded
-        } catch {
-            state.withLock { $0.stamps = stamps }
-            return .failed(error)
+    package func refresh(at now: CalendarTime = CalendarTime(SystemClock.wallTime())) -> Change {
+        var next = state.withLock { $0 }
+        let (old, stamps) = (next.context, Self.stamps(next.context.settings))
+        guard stamps != next.seen || next.retry.map({ $0 <= now }) == true else { return .none }
+        (next.seen, next.retry) = (stamps, nil)
+        defer { state.withLock { [next] in $0 = next } }
+        var change = Change()
+        func read<Value>(_ isNew: Bool, _ body: () throws(SecurityError) -> Value?) -> Value? {
+            do { return isNew ? try body() : nil } catch { change.problem = change.problem ?? error }
+            return nil
         }
+        let key = read(stamps.key != next.used.key) { () throws(SecurityError) in
+            try TLSContext.ownKey(old.settings, old.library)
+        }
+        let trust = read(stamps.trust != next.used.trust) { () throws(SecurityError) in
+            try TrustStore(old.settings, old.library)
+        }
+        if let start = key?.certificate.start, now < start { next.retry = start }
+        let before = TLSFlaw.all(in: old, at: now)
+        let halves: [(OwnKey?, TrustStore?)] = key != nil && trust != nil ? [(nil, trust), (key, nil)] : []
+        for (key, trust) in [(key, trust)] + halves where key != nil || trust != nil {
+            do throws(SecurityError) {
+                let context = try TLSContext(old.settings, key ?? old.own, trust ?? old.trust, old.library)
+                let flaws = TLSFlaw.all(in: context, at: now)
+                if let worse = flaws.first(where: { $0.kind != .remark && !before.map(\.kind).contains($0.kind) }) {
+                    throw SecurityError(worse.description)
+                }
+                next.context = context
+                next.used = (key == nil ? next.used.key : stamps.key, trust == nil ? next.used.trust : stamps.trust)
+                (change.isReloaded, change.remarks) = (true, flaws.filter { !before.contains($0) }.map(\.description))
+                break
+            } catch {
+                change.problem = change.problem ?? error
+            }
+        }
+        return change
+    }
+
+    private static func stamps(_ settings: TLSSettings) -> Stamps {
+        (settings.keyFiles.map(PrivateFile.stamp), settings.trustFiles.map(PrivateFile.stamp))
     }
 
     /// Does so on another thread, since a disk may stand still. Nothing happens while an earlier call is under way.
@@ -49,7 +96,7 @@ package final class TLSSource: Sendable {
             }
         } catch {
             isLooking.store(false, ordering: .releasing)
-            completion(.failed(SecurityError(error.description)))
+            completion(Change(problem: SecurityError(error.description)))
         }
     }
 }

@@ -161,9 +161,13 @@ extension TLSHandshake: ReadinessHandler {
                 if readiness.isBroken { return peerLeft() }
                 // The time until its turn is not the peer's fault.
                 stopTimer()
-            case .byte:
-                if allowsPlain { release()?(.open(socket, nil)) } else { fail(TLSEngine.plainClient) }
+            case .byte where allowsPlain:
+                release()?(.open(socket, nil))
                 return
+            case .byte(let first):
+                // A connect request begins with 0. Who has sent a word would take the alert for its answer.
+                if first == 0 { records = TLSEngine.alertToPlainClient }
+                return fail(TLSEngine.plainClient)
             }
         }
         // A broken socket would be reported in every turn.

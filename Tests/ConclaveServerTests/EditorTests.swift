@@ -118,7 +118,7 @@ struct EditorTests {
         // The list moves out of the main file, which is one byte a letter from then on.
         let files = ConfigurationFiles(main: directory.path + "/zoo.cfg")
         let changed = try #require(ServerConfiguration.load(file: files.main).configuration.ensemble?.configuration)
-        try files.activate(changed, listsClientPort: false)
+        try files.activate(changed, clients: .kept)
         let main = try Data(contentsOf: URL(filePath: files.main))
         #expect(
             String(decoding: main, as: UTF8.self).contains("clientPort=1\ninitLimit=1\nsyncLimit=1\ndynamicConfigFile=")

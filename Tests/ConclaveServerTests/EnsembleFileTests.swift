@@ -1,9 +1,10 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServer
 import ConclaveSystem
 import Foundation
 import Testing
+
+@testable import ConclaveServer
 
 @Suite("Files of an ensemble")
 struct EnsembleFileTests {
@@ -159,7 +160,7 @@ struct EnsembleFileTests {
         let changed = try ensemble(list + "version=100000000")
         let files = ConfigurationFiles(main: main)
         try files.write(pending: changed)
-        try files.activate(changed, listsClientPort: false)
+        try files.activate(changed, clients: .kept)
         #expect(
             read("zoo.cfg") == "# The servers of the house\r\n" + base + "! two\nextra = a\\\n  b\n"
                 + "dynamicConfigFile=\(path("zoo.cfg.dynamic.100000000"))\n")
@@ -184,7 +185,7 @@ struct EnsembleFileTests {
         try write("10", "myid")
         let changed = try ensemble(list + "version=a")
         let files = ConfigurationFiles(main: main)
-        try files.activate(changed, listsClientPort: true)
+        try files.activate(changed, clients: .dropped)
         let text = "dataDir=\(directory.path)\ninitLimit=10\nsyncLimit=5\n" + lines
         #expect(read("zoo.cfg") == text + "dynamicConfigFile=\(path("zoo.cfg.dynamic.a"))\n")
         // There was no list in it that would be worth keeping.
@@ -202,13 +203,13 @@ struct EnsembleFileTests {
         let files = ConfigurationFiles(main: main)
         let second = try ensemble(list + "server.3=localhost:8:9\nversion=2")
         try files.write(pending: second)
-        try files.activate(try ensemble(list + "version=1"), listsClientPort: false)
+        try files.activate(try ensemble(list + "version=1"), clients: .kept)
         #expect(try load().configuration.ensemble?.pending == second)
-        try files.activate(second, listsClientPort: false)
+        try files.activate(second, clients: .kept)
         #expect(try load().configuration.ensemble?.configuration == second)
         #expect(try load().configuration.ensemble?.pending == nil && read("zoo.cfg.dynamic.1") != nil)
         // Again, as after a crash before the last step.
-        try files.activate(second, listsClientPort: false)
+        try files.activate(second, clients: .kept)
         #expect(try load().configuration.ensemble?.configuration == second)
         let lines = try #require(read("zoo.cfg")).split(separator: "\n")
         #expect(lines.count == 5 && lines.count { $0.hasPrefix("dynamicConfigFile=") } == 1)
@@ -222,7 +223,7 @@ struct EnsembleFileTests {
         try FileManager.default.createSymbolicLink(atPath: main, withDestinationPath: path("real/house.cfg"))
         try write("1", "myid")
         let changed = try ensemble(list + "version=1")
-        try ConfigurationFiles(main: main).activate(changed, listsClientPort: false)
+        try ConfigurationFiles(main: main).activate(changed, clients: .kept)
         #expect(try FileManager.default.destinationOfSymbolicLink(atPath: main) == path("real/house.cfg"))
         #expect(read("real/house.cfg")?.contains("dynamicConfigFile=") == true && read("zoo.cfg.dynamic.1") != nil)
         #expect(try load().configuration.ensemble?.configuration == changed)
@@ -235,7 +236,7 @@ struct EnsembleFileTests {
         try write(base + list, name)
         try write("1", "myid")
         let changed = try ensemble(list + "version=1")
-        try ConfigurationFiles(main: path(name)).activate(changed, listsClientPort: false)
+        try ConfigurationFiles(main: path(name)).activate(changed, clients: .kept)
         #expect(read(name)?.utf8.allSatisfy { $0 < 0x80 } == true)
         #expect(try ServerConfiguration.load(file: path(name)).configuration.ensemble?.configuration == changed)
     }
@@ -249,14 +250,14 @@ struct EnsembleFileTests {
         // A folder in the way of the new list.
         try FileManager.default.createDirectory(atPath: path("zoo.cfg.dynamic.1"), withIntermediateDirectories: false)
         do {
-            try ConfigurationFiles(main: main).activate(changed, listsClientPort: false)
+            try ConfigurationFiles(main: main).activate(changed, clients: .kept)
             Issue.record("must not work")
         } catch {
             #expect(error.code == .storageFailure && error.path?.hasPrefix(path("zoo.cfg.dynamic.1")) == true)
         }
         #expect(read("zoo.cfg") == base + list)
         #expect(throws: ZooKeeperError.self) {
-            try ConfigurationFiles(main: path("none.cfg")).activate(changed, listsClientPort: false)
+            try ConfigurationFiles(main: path("none.cfg")).activate(changed, clients: .kept)
         }
     }
 

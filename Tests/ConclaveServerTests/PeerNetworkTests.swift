@@ -73,6 +73,9 @@ private final class Heard: PeerNetworkDelegate, Sendable {
 
     private let state = Mutex(State())
 
+    func peerRefused(_ refusal: AccessRefusal) {}
+    func peerAdmitted(_ identities: [Identity], at port: AccessPort) {}
+
     var closed: [LinkID] { state.withLock { $0.closed } }
 
     /// The connection that came as number `count`.

@@ -67,4 +67,14 @@ struct LoginTests {
         talk.machine.stepped(talk.machine.currentLink, .failed("no ticket at the moment"), now: talk.now)
         #expect(talk.machine.status == .suspended)
     }
+
+    @Test("A first login without a ticket ends the session, unless that is an outage", arguments: [false, true])
+    func noTicket(isOutage: Bool) throws {
+        var talk = try Conversation("a:1") { $0.usesKerberos = true }
+        talk.start()
+        talk.openConnection()
+        talk.accept()
+        talk.machine.stepped(talk.machine.currentLink, isOutage ? .outage("no KDC") : .failed("no key"), now: talk.now)
+        #expect(talk.machine.end?.cause == (isOutage ? nil : .authenticationFailed))
+    }
 }

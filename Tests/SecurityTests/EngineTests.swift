@@ -62,10 +62,12 @@ struct EngineTests {
         let asClient = try EnginePair(stranger, authority.server { $0.clientAuthentication = .want })
         #expect(
             asClient.server.failure
-                == "the certificate of the client (CN=eve) is not signed by a CA in \(authority.trust)")
+                == "the certificate of the client (CN=eve) is not signed by a CA in \(authority.trust); its issuer is CN=other"
+        )
         #expect(asClient.client.failure.hasPrefix("localhost:2281 refused our certificate: "))
         let asServer = try EnginePair(authority.client { $0.verifiesHost = false }, stranger)
-        #expect(asServer.client.failure.hasSuffix("is not signed by a CA in \(authority.trust)"))
+        #expect(
+            asServer.client.failure.hasSuffix("is not signed by a CA in \(authority.trust); its issuer is CN=other"))
     }
 
     @Test("A certificate outside of its time is refused with the date")

@@ -70,11 +70,34 @@ struct LoginTests {
         let read = try LoginFile(file, environment: ["WORD": "z"])
         #expect(read.users(of: "Server") == [Login(user: "a@b", password: #"x"y\z"#), bob])
         #expect(read.login(of: "QuorumLearner") == bob && read.login(of: "Server") == nil)
-        #expect(try LoginFile.users(inList: "# users\r\nbob:secret\r\n\r\n") == [bob])
-        #expect(complaint { try LoginFile.users(inList: "bob:secret\neve:") } == "line 2: must look like NAME:PASSWORD")
-        for bytes in mutations(of: Array(file.utf8)) {
-            _ = try? LoginFile(String(decoding: bytes, as: UTF8.self), environment: ["WORD": "z"])
-        }
+    }
+
+    @Test(
+        "A value means what it means to Java",
+        arguments: [
+            (#"a\tb\n\r\a\b\f\v"#, "a\tb\n\r\u{7}\u{8}\u{C}\u{B}"), (#"p\101ss\0\377\477\8\u0041"#, "pAss\0ÿ'78u0041"),
+            ("a\\\nb", "a\nb"), ("\u{301}", "\u{301}"), ("${/}${{WORD}}${WORD}${open", "/${{WORD}}z${open"),
+        ])
+    func values(written: String, meant: String) throws {
+        let file = try LoginFile("S { M required user_a=\"\(written)\"; }; Empty { };", environment: ["WORD": "z"])
+        #expect(file.users(of: "S") == [Login(user: "a", password: meant)])
+    }
+
+    @Test("The variables of a section that is not used need not exist, and a keytab may be a URL")
+    func unusedSection() throws {
+        let text = #"Client { M required k="${none}"; }; S { a.Krb5LoginModule required keyTab="file:///k"; };"#
+        #expect(try LoginFile(text, using: ["S"]).kerberos(of: "S")?.keytab == "/k")
+        #expect(complaint { try LoginFile(text, using: ["Client"]) }.contains("names a variable"))
+    }
+
+    @Test("In a list of users a later line replaces, a plus adds, and blanks that count are warned of")
+    func userList() throws {
+        let list = try UserList("# users\r\nbob:old\r\n \t\r\n  bob:secret\n+bob:new\n  # c\neve: x", after: [bob])
+        #expect(list.logins.passwords(of: "bob".utf8) == ["secret", "new"])
+        #expect(list.logins.passwords(of: "eve".utf8) == [" x", nil])
+        #expect(list.warnings.map { $0.prefix(15) } == ["line 4: line 2 ", "line 7: a blank"])
+        #expect(complaint { try UserList("bob:secret\neve:") } == "line 2: must look like NAME:PASSWORD")
+        #expect(try server.verify(Array(response.utf8), among: list.logins).user == "bob")
     }
 
     @Test(

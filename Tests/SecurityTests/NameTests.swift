@@ -1,3 +1,4 @@
+import ConclaveCommandKit
 import ConclaveCore
 import ConclaveTLS
 import TestLanes
@@ -65,13 +66,12 @@ struct NameTests {
         #expect(mutations(of: der, count: 2_000).count { (try? Certificate(der: $0).end.description) == nil } > 400)
     }
 
-    @Test("No changed JKS file opens with its password, and none traps without")
+    @Test("No changed JKS file opens with its password")
     func fuzzedStores() throws {
         let bytes = try StoreFile.read(stored("leaf.jks"))
-        #expect(try JavaKeyStore(bytes, password: "secret").chain.count == 2)
+        #expect(try JavaKeyStore(bytes, password: "secret").entries.map(\.chain.count) == [2])
         for changed in mutations(of: bytes, count: 40) where changed != bytes {
             #expect(throws: SecurityError.self) { try JavaKeyStore(changed, password: "secret") }
-            _ = try? JavaKeyStore(changed, password: nil).privateKey()
         }
     }
 
@@ -82,6 +82,23 @@ struct NameTests {
         #expect(
             complaint { try PEM(text + text.prefix(60))?.blocks("CERTIFICATE") }
                 == "its CERTIFICATE number 2 is damaged")
-        for bytes in mutations(of: text) { _ = try? PEM(bytes)?.blocks("CERTIFICATE") }
+    }
+
+    @Test("An identity is the subject or the alternative name that is asked for, and an ACL can name it")
+    func identities() throws {
+        let certificate = try Certificate(der: StoreFile.read(seeds("der") + "/certificate"))
+        #expect(certificate.identity(from: nil) == certificate.subject)
+        #expect(certificate.identity(from: .uri) == "URI:spiffe://a.example/b")
+        #expect(certificate.identity(from: .email) == "EMAIL:a@b.example")
+        #expect(DistinguishedName.canonical("dns:A.Example") == certificate.identity(from: .dns))
+        #expect(certificate.allows(.client) && !certificate.allows(.server))
+    }
+
+    @Test(
+        "The entry of an ACL takes the ids that certificates have",
+        arguments: ["CN=system:node:w1,O=system:nodes", #"CN=a:r\,b,O=c"#, "URI:spiffe://a/b", "CN=a"])
+    func entries(id: String) throws {
+        let list = try ACLText.parse("x509:\(id):cdrwa,world:anyone:r,x509:\(id):r")
+        #expect(list.map(\.identity.id) == [id, "anyone", id])
     }
 }

@@ -56,7 +56,7 @@ struct PeerTests {
         #expect(talk(port, "secret") == (.passed(seven, opening(port)), .done([])))
         #expect(
             talk(port, "wrong") == (
-                .refused("SASL: the user is unknown, or the password is wrong"),
+                .refused("SASL: the password of zk is wrong"),
                 .failed("it refuses our name or our password")
             ))
         #expect(talk(port, "wrong", isRequired: false).1 == .failed("it does not prove that it knows our password"))

@@ -114,7 +114,8 @@ struct SecureServerTests {
     func mistakes() async throws {
         try await folder.serve(["clientPort=0", "secureClientPort=0"] + authority.lines()) { server, heard in
             let secure = try #require(server.secureAddress)
-            let (plain, _) = try trying(secure, nil)
+            let (plain, told) = try trying(secure, nil)
+            await told.until(saying: "the server speaks TLS on this port")
             await heard.until(saying: "refused 127.0.0.1: not TLS")
             await plain.close()
             for (address, text) in [

@@ -20,7 +20,7 @@ struct SettingsTests {
             "ssl.protocol=TLSv1.1",
             "ssl.enabledProtocols=TLSv1", "ssl.context.supplier.class=A", "ssl.keyStore.type=BCFKS",
             "ssl.authProvider=mine",
-            "ssl.trustStore.location=", "conclave.openNodes=no", "conclave.wordsFrom=here",
+            "ssl.trustStore.location=", "conclave.openNodes=no", "conclave.x509Identity=cn", "conclave.wordsFrom=here",
             "enforce.auth.schemes=x509,other\nenforce.auth.enabled=true",
             "enforce.auth.schemes=x509\nenforce.auth.enabled=true\nssl.clientAuth=none",
         ])
@@ -58,10 +58,10 @@ struct SettingsTests {
         #expect(closed.exposure(plain: [.any(port: 1)], secure: [], peers: []) == [])
         #expect(closed.warnings.joined().contains("every user") == PrivateFile.stamp(users)?.isPublic)
         let far = SocketAddress.ipv4(192, 0, 2, 1, port: 1)
-        let answered = [("dump", far), ("mntr", far), ("dump", .loopback(port: 1))].map {
+        let answered = [("dump", far), ("srst", far), ("mntr", far), ("dump", .loopback(port: 1))].map {
             ServerDriver.refusal(of: $0, from: $1, configuration.security) == nil
         }
-        #expect(answered == [false, true, true] && ServerDriver.refusal(of: "dump", from: far, .init()) == nil)
+        #expect(answered == [false, false, true, true] && ServerDriver.refusal(of: "dump", from: far, .init()) == nil)
     }
 
     @Test("A client logs in by SASL, again after a cut, and the audit log has its changes")
@@ -83,7 +83,11 @@ struct SettingsTests {
             #expect(try await client.acl(of: "/a").acl.text == "sasl:bob:cdrwa")
             await client.close()
         }
-        let log = try folder.read("data/audit.log").split(separator: "\n")
+        let all = try folder.read("data/audit.log").split(separator: "\n")
+        let (logins, log) = (all.filter { $0.contains("=login") }, all.filter { !$0.contains("=login") })
+        #expect(
+            logins.first?.hasSuffix("result=failure\tport=client\treason=SASL: the password of bob is wrong") == true)
+        #expect(logins.dropFirst().count { $0.contains("user=bob,") && $0.contains("result=success") } >= 2)
         try #require(log.count == 3)
         #expect(log[0].hasSuffix("operation=serverStart\tresult=success") && log[2].contains("serverStop"))
         #expect(log[1].contains("user=bob,127.0.0.1\tip=127.0.0.1\toperation=create\tznode=/a\t"))

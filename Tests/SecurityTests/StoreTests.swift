@@ -51,6 +51,45 @@ struct StoreTests {
         #expect(complaint { try authority.context(key) { $0.checksRevocation = true } }.contains("no revocation list"))
     }
 
+    @Test("PEM may be indented, and joined without newlines", .openSSL, arguments: ["leaf.pem", "leaf-old.pem"])
+    func untidy(name: String) throws {
+        let text = String(decoding: try StoreFile.read(stored(name)), as: UTF8.self)
+        let folder = try Folder()
+        for changed in [
+            text.replacing("\n-----BEGIN", with: "-----BEGIN"), "  " + text.replacing("\n", with: "\r\n  "),
+        ] {
+            let both = try context(StoreFile(folder.write("key", changed), password: "secret"))
+            #expect(try EnginePair(both, both).failures == "")
+        }
+    }
+
+    @Test(
+        "As a trust store, a file with a key trusts its certificate and not its chain", .openSSL,
+        arguments: ["p12", "jks"])
+    func ownChain(format: String) throws {
+        let store = try KeyStore(StoreFile(stored("leaf." + format), password: "secret"), OpenSSL.shared.get())
+        #expect(try store.trusted.map { try Certificate(der: $0).subject } == ["CN=leaf"])
+    }
+
+    @Test("A chain has the issuers of its certificate and no other entry of the store", .openSSL)
+    func chain() throws {
+        let (authority, other) = (try Authority(), try Authority())
+        let leaf = try CertifiedKey(file: authority.issue("a")).certificate
+        #expect(
+            leaf.chain(among: [other.key.certificate, authority.key.certificate]) == [leaf, authority.key.certificate])
+    }
+
+    @Test("Of a list of Java's the suites count that OpenSSL has", .openSSL)
+    func javasSuites() throws {
+        let authority = try Authority()
+        let suites = [
+            "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "SSL_RSA_WITH_RC4_128_MD5", "TLS_EMPTY_RENEGOTIATION_INFO_SCSV",
+        ]
+        let server = try authority.server { $0.cipherSuites = suites }
+        #expect(try EnginePair(authority.client(), server).server.engine.agreement.hasPrefix("TLSv1.2"))
+        #expect(TLSFlaw.all(in: server, at: authority.now).map { $0.description.contains("RC4_128_MD5;") } == [true])
+    }
+
     @Test("A file is read up to its limit")
     func limit() throws {
         let folder = try Folder()
@@ -75,13 +114,13 @@ struct StoreTests {
         let (source, now) = (try TLSSource(authority.client().settings), authority.now)
         #expect(source.refresh() == .none)
         try authority.folder.write("alice.pem", "half")
-        #expect(![.none, .reloaded].contains(source.refresh()) && source.refresh() == .none)
+        #expect(source.refresh().problem != nil && source.refresh() == .none)
         #expect(source.context.certificate?.end == now.adding(days: 30))
         try authority.issue("alice", days: 0...20)
         #expect(source.refresh() == .reloaded)
-        let watch = CertificateWatch("client", source, reloads: false, log: ServerLog())
-        let levels = [5, 6, 6, 7, 21].map { watch.warning(at: now.adding(days: $0))?.level }
-        #expect(levels == [nil, .warning, nil, .warning, .error])
+        var watch = CertificateWatch(.init(name: "client", source: source, reloads: false))
+        let levels = [5, 6, 6, 7, 21, 70].map { watch.warnings(at: now.adding(days: $0)).map(\.level) }
+        #expect(levels == [[], [.warning], [], [.warning], [.error], [.error, .warning]])
     }
 
     @Test("Without the library the files and the package are named")

@@ -18,6 +18,9 @@ func stored(_ name: String) -> String {
     URL(filePath: #filePath).deletingLastPathComponent().path + "/../Vectors/keys/" + name
 }
 
+/// The folder with the inputs from which the fuzzing of a parser starts.
+func seeds(_ parser: String) -> String { stored("../../Fuzz/seeds/" + parser) }
+
 /// What the body throws, as text; empty if it throws nothing.
 func complaint<Value>(_ body: () throws -> Value) -> String {
     do { _ = try body() } catch { return "\(error)" }
@@ -97,6 +100,12 @@ struct Authority: Sendable {
             name: name, use: hosts.isEmpty ? .client : .server(hosts.map { .init($0) }),
             validity: now.adding(days: days.lowerBound)...now.adding(days: days.upperBound))
         return try folder.write(name + ".pem", CertifiedKey(draft, signedBy: key).pem())
+    }
+
+    /// Writes the trust store with a list that revokes the certificates in these files.
+    func revoke(_ files: String...) throws {
+        let certificates = try files.map { try CertifiedKey(file: $0).certificate }
+        try folder.write("ca.pem", key.certificatePEM + key.revocationList(of: certificates, at: now))
     }
 
     func context(_ file: String?, _ change: (inout TLSSettings) -> Void = { _ in }) throws -> TLSContext {

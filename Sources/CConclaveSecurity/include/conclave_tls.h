@@ -1,4 +1,4 @@
-// The functions of OpenSSL 1.1.1 and 3 that Conclave uses. They are looked up at run time, so that a build needs no headers
+// The functions of OpenSSL 1.1.1 and later that Conclave uses. They are looked up at run time, so that a build needs no headers
 // and a program without TLS needs no library.
 #ifndef CCONCLAVE_TLS_H
 #define CCONCLAVE_TLS_H
@@ -19,13 +19,12 @@ typedef struct conclave_tls_object *conclave_ref;
     F(long, SSL_CTX_ctrl, (conclave_ref, int, long, conclave_ref)) \
     F(uint64_t, SSL_CTX_set_options, (conclave_ref, uint64_t)) \
     F(void, SSL_set_verify, (conclave_ref, int, int (*)(int, conclave_ref))) \
+    F(void, SSL_CTX_set_cert_verify_callback, (conclave_ref, int (*)(conclave_ref, void *), void *)) \
     F(int, SSL_CTX_set_cipher_list, (conclave_ref, const char *)) \
     F(int, SSL_CTX_set_ciphersuites, (conclave_ref, const char *)) \
     F(int, SSL_CTX_set_num_tickets, (conclave_ref, size_t)) \
     F(int, SSL_CTX_use_certificate, (conclave_ref, conclave_ref)) \
     F(int, SSL_CTX_use_PrivateKey, (conclave_ref, conclave_ref)) \
-    F(conclave_ref, SSL_CTX_get_cert_store, (conclave_ref)) \
-    F(int, SSL_CTX_set_default_verify_paths, (conclave_ref)) \
     F(int, SSL_CTX_add_client_CA, (conclave_ref, conclave_ref)) \
     F(int, SSL_CTX_set_session_id_context, (conclave_ref, const char *, unsigned)) \
     F(conclave_ref, SSL_new, (conclave_ref)) \
@@ -42,7 +41,6 @@ typedef struct conclave_tls_object *conclave_ref;
     F(int, SSL_get_error, (conclave_ref, int)) \
     F(long, SSL_ctrl, (conclave_ref, int, long, const char *)) \
     F(conclave_ref, SSL_get0_param, (conclave_ref)) \
-    F(long, SSL_get_verify_result, (conclave_ref)) \
     F(const char *, SSL_get_version, (conclave_ref)) \
     F(conclave_ref, SSL_get_current_cipher, (conclave_ref)) \
     F(const char *, SSL_CIPHER_get_name, (conclave_ref)) \
@@ -69,7 +67,6 @@ typedef struct conclave_tls_object *conclave_ref;
     F(const char *, ERR_reason_error_string, (unsigned long)) \
     F(conclave_ref, PEM_read_bio_PrivateKey, (conclave_ref, conclave_ref, conclave_ref, const char *)) \
     F(conclave_ref, d2i_X509_bio, (conclave_ref, conclave_ref)) \
-    F(conclave_ref, d2i_X509_CRL_bio, (conclave_ref, conclave_ref)) \
     F(conclave_ref, d2i_PrivateKey_bio, (conclave_ref, conclave_ref)) \
     F(conclave_ref, d2i_PKCS12_bio, (conclave_ref, conclave_ref)) \
     F(int, i2d_X509, (conclave_ref, uint8_t **)) \
@@ -77,19 +74,44 @@ typedef struct conclave_tls_object *conclave_ref;
     F(int, i2d_PKCS8_PRIV_KEY_INFO, (conclave_ref, uint8_t **)) \
     F(conclave_ref, EVP_PKEY2PKCS8, (conclave_ref)) \
     F(void, PKCS8_PRIV_KEY_INFO_free, (conclave_ref)) \
-    F(int, PKCS12_parse, (conclave_ref, const char *, conclave_ref *, conclave_ref *, conclave_ref *)) \
+    F(int, PKCS12_mac_present, (conclave_ref)) \
+    F(int, PKCS12_verify_mac, (conclave_ref, const char *, int)) \
+    F(conclave_ref, PKCS12_unpack_authsafes, (conclave_ref)) \
+    F(conclave_ref, PKCS12_unpack_p7data, (conclave_ref)) \
+    F(conclave_ref, PKCS12_unpack_p7encdata, (conclave_ref, const char *, int)) \
+    F(conclave_ref, PKCS12_decrypt_skey, (conclave_ref, const char *, int)) \
+    F(int, i2d_PKCS12_SAFEBAG, (conclave_ref, uint8_t **)) \
+    F(void, PKCS12_SAFEBAG_free, (conclave_ref)) \
+    F(void, PKCS7_free, (conclave_ref)) \
+    F(conclave_ref, OPENSSL_sk_new_null, (void)) \
+    F(int, OPENSSL_sk_push, (conclave_ref, conclave_ref)) \
+    F(int, OPENSSL_sk_num, (conclave_ref)) \
+    F(conclave_ref, OPENSSL_sk_value, (conclave_ref, int)) \
     F(void, PKCS12_free, (conclave_ref)) \
     F(conclave_ref, OPENSSL_sk_shift, (conclave_ref)) \
     F(void, OPENSSL_sk_free, (conclave_ref)) \
     F(void, X509_free, (conclave_ref)) \
-    F(void, X509_CRL_free, (conclave_ref)) \
     F(int, X509_check_private_key, (conclave_ref, conclave_ref)) \
     F(int, X509_check_host, (conclave_ref, const char *, size_t, unsigned, conclave_ref)) \
     F(int, X509_check_ip, (conclave_ref, const uint8_t *, size_t, unsigned)) \
     F(const char *, X509_verify_cert_error_string, (long)) \
+    F(int, X509_verify_cert, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_new, (void)) \
+    F(void, X509_STORE_free, (conclave_ref)) \
+    F(int, X509_STORE_set_default_paths, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_CTX_new, (void)) \
+    F(void, X509_STORE_CTX_free, (conclave_ref)) \
+    F(int, X509_STORE_CTX_init, (conclave_ref, conclave_ref, conclave_ref, conclave_ref)) \
+    F(int, X509_STORE_CTX_set_default, (conclave_ref, const char *)) \
+    F(void, X509_STORE_CTX_set_flags, (conclave_ref, unsigned long)) \
+    F(void, X509_STORE_CTX_set_error, (conclave_ref, int)) \
+    F(int, X509_STORE_CTX_get_error, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_CTX_get0_cert, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_CTX_get0_untrusted, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_CTX_get0_chain, (conclave_ref)) \
+    F(conclave_ref, X509_STORE_CTX_get0_param, (conclave_ref)) \
+    F(int, X509_VERIFY_PARAM_set1, (conclave_ref, conclave_ref)) \
     F(int, X509_STORE_add_cert, (conclave_ref, conclave_ref)) \
-    F(int, X509_STORE_add_crl, (conclave_ref, conclave_ref)) \
-    F(int, X509_STORE_set_flags, (conclave_ref, unsigned long)) \
     F(conclave_ref, X509_STORE_CTX_get_current_cert, (conclave_ref)) \
     F(conclave_ref, X509_STORE_CTX_get_ex_data, (conclave_ref, int)) \
     F(int, X509_VERIFY_PARAM_set1_host, (conclave_ref, const char *, size_t)) \

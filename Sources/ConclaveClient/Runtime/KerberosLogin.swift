@@ -10,6 +10,11 @@ final class KerberosLogin: Sendable {
     private let worker = KerberosWorker(limit: 2)
     private let current = Mutex<(link: UInt32, conversation: KerberosConversation)?>(nil)
 
+    /// The credentials that have logged in before, in any session of this process. When they get no ticket that is an outage, and
+    /// no mistake of the program: of a KDC that is away the library often says only that the old ticket has expired.
+    private static let proven = Mutex<Set<[String?]>>([])
+    private static let provenLimit = 1_024
+
     /// - Parameter credential: its secret is `SERVICE` or `SERVICE:KEYTAB`.
     init(_ credential: Credential) {
         let parts = String(decoding: credential.secret, as: UTF8.self).split(
@@ -26,6 +31,12 @@ final class KerberosLogin: Sendable {
             current = (link, fresh)
             return fresh
         }
-        worker.step(conversation, token, completion)
+        worker.step(conversation, token) { [key = [service, keytab]] step in
+            if case .failed(let reason) = step, Self.proven.withLock({ $0.contains(key) }) {
+                return completion(.outage(reason))
+            }
+            if case .sendLast = step { Self.proven.withLock { if $0.count < Self.provenLimit { $0.insert(key) } } }
+            completion(step)
+        }
     }
 }

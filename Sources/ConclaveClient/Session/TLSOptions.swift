@@ -53,7 +53,7 @@ extension ZooKeeperClient {
             settings.keyStore = (keyFile ?? certificateFile).map { StoreFile($0, password: password) }
             settings.certificateFile = certificateFile == settings.keyStore?.path ? nil : certificateFile
             settings.trustStore = trustFile.map { StoreFile($0, password: trustPassword) }
-            settings.verifiesHost = verifiesHostName
+            (settings.verifiesHost, settings.uses) = (verifiesHostName, [.client])
             if !allowsTLS12 { settings.versions = .tls13 ... .tls13 }
             do { return try TLSSource(settings) } catch {
                 throw ZooKeeperError(.badArguments, message: "client options: \(error)")

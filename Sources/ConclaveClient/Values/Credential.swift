@@ -30,8 +30,9 @@ public struct Credential: Hashable, Sendable {
 
     /// A login by SASL (GSSAPI) with a ticket for `service/HOST`, where `HOST` is as the connect string has it.
     ///
-    /// Needs MIT's Kerberos library, on Linux. The rules of ``sasl(user:password:)`` hold. If there is no ticket for the first
-    /// connection, that is `authenticationFailed`; later ones are tried again.
+    /// Needs MIT's Kerberos library, on Linux. The rules of ``sasl(user:password:)`` hold. A missing ticket is
+    /// `authenticationFailed`, unless no KDC answers or this credential has logged in before in this process. Then the client tries
+    /// again, as it does when no server answers.
     ///
     /// - Parameters:
     ///   - service: the first part of the servers' principals.

@@ -13,19 +13,25 @@ package enum CertificatesTool: ToolCommand {
         "--client", value: "NAME", repeats: true, help: "make client-NAME.pem with the identity x509:CN=NAME")
     static let days = OptionSpecification(
         "--days", value: "COUNT", help: "how long these are valid (default: \(defaultDays))")
+    static let revoke = OptionSpecification(
+        "--revoke", value: "FILE", repeats: true, help: "add the certificate in this file to the list in ca-crl.pem")
 
     package static let specification = CommandSpecification(
-        "certificates", summary: "create a CA and certificates for TLS", usage: "DIRECTORY [OPTIONS]",
+        "certificates", summary: "create a CA, and issue and revoke certificates for TLS", usage: "DIRECTORY [OPTIONS]",
         details: """
             For tests and small installations. Needs OpenSSL's library. The first call makes an authority for ten years: \
             ca.pem is for every server and client, ca-key.pem is for nobody, because who has it can make certificates.
 
             Each other file contains a key and its certificate, and only you can read it. A file that exists is replaced: \
-            that renews it. Without --host and --client they are server-localhost.pem and client-admin.pem.
+            that renews it. Without --host, --client and --revoke they are server-localhost.pem and client-admin.pem.
+
+            ca-crl.pem has the authority and its revocation list (CRL): the trust store for servers with ssl.crl=true. \
+            Renewing revokes nothing, and --revoke needs the old file. In one call it comes first.
 
               conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
+              conclave certificates keys --revoke keys/client-shop.pem --client shop
             """,
-        options: [host, client, days], arguments: 1...1, offers: .directories,
+        options: [host, client, days, revoke], arguments: 1...1, offers: .directories,
         statuses: [(ExitCode.failed, "there is no OpenSSL, or a file cannot be read or written")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
@@ -40,12 +46,23 @@ package enum CertificatesTool: ToolCommand {
         for name in clients where !isName(name, upTo: 64) {
             throw UsageError("\(client.name): \"\(name)\" must have 1 to 64 letters, digits, dots, - and _")
         }
-        if servers.isEmpty, clients.isEmpty { (servers, clients) = ([localHosts], ["admin"]) }
+        let (path, revoked) = (arguments.positional[0], arguments.texts(revoke))
+        if servers.isEmpty, clients.isEmpty, revoked.isEmpty { (servers, clients) = ([localHosts], ["admin"]) }
+        guard revoked.isEmpty || PrivateFile.stamp(CertificateFolder.authorityFile(in: path)) != nil else {
+            throw ToolFailure("\(CertificateFolder.authorityFile(in: path)) is missing: only the CA can revoke")
+        }
 
-        let folder = try CertificateFolder(arguments.positional[0])
+        let folder = try CertificateFolder(path)
         if folder.isNew {
             context.console.line("\(CertificateFolder.trustFile(in: folder.path)): the authority, until \(folder.end)")
             context.console.line("\(CertificateFolder.authorityFile(in: folder.path)): its key; give it to nobody")
+        }
+        if let (certificates, count) = try folder.revoke(revoked), !certificates.isEmpty {
+            for (file, certificate) in zip(revoked, certificates) {
+                context.console.line("\(file): revoked \(certificate.owner)")
+            }
+            let list = CertificateFolder.listFile(in: path)
+            context.console.line("\(list): \(count) revoked in all; copy it over the servers' trust store")
         }
         for hosts in servers {
             let (file, certificate) = try folder.issue(server: hosts, days: days)

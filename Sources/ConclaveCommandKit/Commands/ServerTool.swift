@@ -111,7 +111,7 @@ package enum ServerTool: ToolCommand {
         }
         if arguments.positional.count > 1 { return try ServerConfiguration.parse(arguments: arguments.positional) }
         let (configuration, warnings) = try ServerConfiguration.load(
-            file: file, javaOptions: context.environment["SERVER_JVMFLAGS"] ?? "")
+            file: file, javaOptions: JavaOptions(environment: context.environment))
         // With --listen the address of the file does not matter.
         let moot = arguments.text(listen) == nil ? nil : ServerConfiguration.onlyLocal(configuration.clientAddress)
         for warning in warnings where moot.map(warning.hasSuffix) != true {

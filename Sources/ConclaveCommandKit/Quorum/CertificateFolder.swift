@@ -14,6 +14,7 @@ struct CertificateFolder {
     private let now: CalendarTime
 
     static func trustFile(in path: String) -> String { path + "/ca.pem" }
+    static func listFile(in path: String) -> String { path + "/ca-crl.pem" }
     static func authorityFile(in path: String) -> String { path + "/ca-key.pem" }
     static func file(ofServer host: String, in path: String) -> String { "\(path)/server-\(host).pem" }
 
@@ -45,6 +46,60 @@ struct CertificateFolder {
 
     /// That of the authority.
     var end: CalendarTime { authority.certificate.end }
+
+    /// Writes the CA's certificate and its revocation list into one file, if that is missing or there is something to add.
+    ///
+    /// - Parameter files: each has a certificate of this CA.
+    /// - Returns: those certificates, and how many the list names; `nil` if nothing was written.
+    func revoke(_ files: [String]) throws(ToolFailure) -> (certificates: [Certificate], count: Int)? {
+        do {
+            var disk = FileDisk()
+            let target = Self.listFile(in: path)
+            guard try !files.isEmpty || !disk.exists(target) else { return nil }
+            let certificates = try files.map(certificate(in:))
+            // Two at the same time would each write a list without the other one's certificates.
+            let lock = try files.isEmpty ? nil : lock()
+            defer { withExtendedLifetime(lock) {} }
+            let earlier = try disk.exists(target) ? Self.read(target, RevocationList.label, RevocationList.init) : []
+            let own = earlier.filter { $0.issuer.mayBe(authority.certificate.asIssuer) }
+            let text = try authority.certificatePEM + authority.revocationList(of: certificates, after: own, at: now)
+            try PrivateFile.write(text, to: target, mode: 0o644)
+            return (certificates, try Self.read(target, RevocationList.label, RevocationList.init)[0].count)
+        } catch {
+            throw ToolFailure("\(error)")
+        }
+    }
+
+    private func lock() throws -> DirectoryLock {
+        do { return try DirectoryLock(path) } catch {
+            guard case .inUse = error else { throw error }
+            throw SecurityError("another command revokes in \(path) at the moment; try again")
+        }
+    }
+
+    private func certificate(in file: String) throws -> Certificate {
+        let certificate = try Self.read(file, "CERTIFICATE", Certificate.init)[0]
+        guard certificate.issuer.mayBe(authority.certificate.asIssuer) else {
+            throw SecurityError(
+                "the certificate in \(file) is not of the CA in \(path), but of \(certificate.issuer.name)")
+        }
+        guard !certificate.isAuthority else { throw SecurityError("\(file) is the CA itself; make a new one instead") }
+        return certificate
+    }
+
+    /// - Returns: at least one.
+    private static func read<Item>(_ file: String, _ label: String, _ parse: ([UInt8]) throws -> Item) throws -> [Item]
+    {
+        let bytes = try StoreFile.read(file)
+        do {
+            guard let items = try PEM(bytes)?.blocks(label).map(parse), !items.isEmpty else {
+                throw SecurityError("it has no \(label) in PEM")
+            }
+            return items
+        } catch {
+            throw SecurityError("\(file): \(error)")
+        }
+    }
 
     /// - Parameter hosts: at least one; the first names the file.
     func issue(server hosts: [String], days: Int) throws(ToolFailure) -> (file: String, certificate: Certificate) {

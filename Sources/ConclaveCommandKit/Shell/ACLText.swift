@@ -34,11 +34,15 @@ package enum ACLText {
         }
     }
 
-    /// The subject of a certificate has commas of its own: its entry goes on until its permissions.
+    /// The id of a certificate has commas and colons of its own: its entry goes on until permissions that are followed by
+    /// another scheme, and not by another part of a subject.
     private static func entries(_ text: String) -> [String] {
         var entries: [String] = []
         for piece in text.split(separator: ",", omittingEmptySubsequences: false) {
-            if let last = entries.last, last.hasPrefix("x509:"), !last.dropFirst(5).contains(":") {
+            if let last = entries.last, last.hasPrefix("x509:"),
+                !last.dropFirst(5).contains(":") || last.hasSuffix("\\")
+                    || piece.prefix(while: { $0 != ":" }).contains("=")
+            {
                 entries[entries.count - 1] += "," + piece
             } else {
                 entries.append(String(piece))

@@ -35,10 +35,12 @@ package struct Reconfiguration: Equatable, Sendable {
     ///   - lastSeen: the newest one known, which is another while a change is under way.
     ///   - zxid: of the transaction that makes the change; its version.
     ///   - standaloneEnabled: whether a server may stand alone, which an ensemble must then not shrink to.
+    ///   - needsClientPorts: whether a server that joins names one. That is a plain port, which an ensemble with TLS does without.
     /// - Throws: `.reconfigurationInProgress`, `.badVersion`, `.badArguments`, looked for in this order.
     /// - Source: QuorumProtocol.md, section 11; PrepRequestProcessor.
     package func applied(
-        to committed: EnsembleConfiguration, lastSeen: EnsembleConfiguration, at zxid: Zxid, standaloneEnabled: Bool
+        to committed: EnsembleConfiguration, lastSeen: EnsembleConfiguration, at zxid: Zxid, standaloneEnabled: Bool,
+        needsClientPorts: Bool = true
     ) throws(Refusal) -> EnsembleConfiguration {
         guard lastSeen.version == committed.version else {
             throw Refusal(code: .reconfigurationInProgress, message: "another reconfiguration is under way")
@@ -53,7 +55,13 @@ package struct Reconfiguration: Equatable, Sendable {
             if let newMembers {
                 changed = try Self.replacing(newMembers)
             } else {
-                changed = try incremental(lastSeen)
+                changed = try incremental(lastSeen, needsClientPorts: needsClientPorts)
+            }
+            // A later release of Apache's has a secure port there. No server of the present ones could start with that.
+            if let odd = changed.members.first(where: {
+                $0.clientHost?.contains(";") == true && lastSeen.member($0.id) != $0
+            }) {
+                throw .malformed("server \(odd.id): a line has one semicolon; secureClientPort names the secure port")
             }
         } catch {
             throw Refusal(code: .badArguments, message: error.description)
@@ -104,7 +112,7 @@ extension Reconfiguration {
 
 extension Reconfiguration {
     private func incremental(
-        _ old: EnsembleConfiguration
+        _ old: EnsembleConfiguration, needsClientPorts: Bool
     ) throws(EnsembleConfigurationError) -> EnsembleConfiguration {
         guard !old.isHierarchical else {
             throw .malformed("with groups and weights, a change names all members")
@@ -116,6 +124,11 @@ extension Reconfiguration {
         }
         for text in try Self.list(joining) {
             let member = try Self.joiner(text)
+            guard member.clientPort != nil || !needsClientPorts else {
+                throw .malformed(
+                    "server \(member.id): a server that joins has three ports, the third for clients behind a semicolon"
+                )
+            }
             members.removeAll { $0.id == member.id }
             for other in members {
                 if let address = member.sharedAddress(with: other) {
@@ -141,7 +154,7 @@ extension Reconfiguration {
         return parts
     }
 
-    /// `server.N=host:2888:3888[:role];[host:]2181`; what stands before the last dot of the key does not matter.
+    /// `server.N=host:2888:3888[:role][;[host:]2181]`; what stands before the last dot of the key does not matter.
     private static func joiner(_ text: Substring) throws(EnsembleConfigurationError) -> EnsembleMember {
         let parts = text.split(separator: "=").map(trimmed).filter { !$0.isEmpty }
         guard parts.count == 2 else {
@@ -149,12 +162,7 @@ extension Reconfiguration {
         }
         let number = parts[0].split(separator: ".", omittingEmptySubsequences: false).last ?? ""
         guard let id = Int64(number) else { throw .malformed("\"\(number.prefix(100))\" is no id of a server") }
-        let member = try EnsembleMember(id: ServerID(rawValue: id), specification: parts[1])
-        guard member.clientPort != nil else {
-            throw .malformed(
-                "server \(id): a server that joins has three ports, the third for clients behind a semicolon")
-        }
-        return member
+        return try EnsembleMember(id: ServerID(rawValue: id), specification: parts[1])
     }
 
     private static func trimmed(_ text: Substring) -> Substring {

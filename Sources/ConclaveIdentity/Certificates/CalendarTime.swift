@@ -23,9 +23,9 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
         seconds = days * CalendarDay.seconds + pairs[4...].reduce(0) { $0 * 60 + $1 }
     }
 
-    package func adding(days: Int) -> CalendarTime {
-        CalendarTime(seconds: seconds + Int64(days) * CalendarDay.seconds)
-    }
+    package func adding(days: Int) -> CalendarTime { adding(seconds: Int64(days) * CalendarDay.seconds) }
+
+    package func adding(seconds more: Int64) -> CalendarTime { CalendarTime(seconds: seconds + more) }
 
     package static func < (left: Self, right: Self) -> Bool { left.seconds < right.seconds }
 

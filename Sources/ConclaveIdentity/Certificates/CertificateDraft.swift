@@ -35,15 +35,12 @@ package struct CertificateDraft: Sendable {
     package func certificate(
         publicKey: [UInt8], issuer: Certificate?, sign: ([UInt8]) throws(SecurityError) -> [UInt8]
     ) throws(SecurityError) -> Certificate {
-        let algorithm = DER.make(Tag.sequence, DER.make(Tag.identifier, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 4, 3, 2]))
+        let algorithm = Self.algorithm
         let commonName = DER.make(
             Tag.sequence, DER.make(Tag.identifier, [0x55, 4, 3]), DER.make(Tag.utf8, Array(name.utf8)))
         let subject = DER.make(Tag.sequence, DER.make(Tag.set, commonName))
         let key = SHA1.hash(publicKey)
-        var extensions = restrictions + Self.field(.subjectKey, DER.make(Tag.octets, key))
-        if let signer = issuer?.keyIdentifier {
-            extensions += Self.field(.issuerKey, DER.make(Tag.sequence, DER.make(0x80, signer)))
-        }
+        let extensions = restrictions + Self.field(.subjectKey, DER.make(Tag.octets, key)) + Self.naming(signer: issuer)
         let body = DER.make(
             Tag.sequence, DER.make(Tag.version, DER.make(Tag.integer, [2])),
             DER.make(Tag.integer, [1], Array(key[..<16])), algorithm, issuer?.encodedSubject ?? subject,
@@ -52,12 +49,20 @@ package struct CertificateDraft: Sendable {
         return try Certificate(der: DER.make(Tag.sequence, body, algorithm, DER.make(Tag.bits, [0], try sign(body))))
     }
 
+    static let algorithm = DER.make(Tag.sequence, DER.make(Tag.identifier, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 4, 3, 2]))
+
+    /// The extension that names the key of a CA, if it has an identifier.
+    static func naming(signer: Certificate?) -> [UInt8] {
+        signer?.keyIdentifier.map { field(.issuerKey, DER.make(Tag.sequence, DER.make(0x80, $0))) } ?? []
+    }
+
     /// The last numbers of the identifiers 2.5.29.x.
-    private enum Extension: UInt8 {
+    enum Extension: UInt8 {
         case subjectKey = 14
         case keyUsage = 15
         case hosts = 17
         case constraints = 19
+        case listNumber = 20
         case issuerKey = 35
         case purposes = 37
     }
@@ -92,7 +97,7 @@ package struct CertificateDraft: Sendable {
         return Array(fields.joined())
     }
 
-    private static func field(_ kind: Extension, _ value: [UInt8]) -> [UInt8] {
+    static func field(_ kind: Extension, _ value: [UInt8]) -> [UInt8] {
         let critical = kind == .constraints || kind == .keyUsage ? yes : []
         return DER.make(
             Tag.sequence, DER.make(Tag.identifier, [0x55, 29, kind.rawValue]), critical, DER.make(Tag.octets, value))

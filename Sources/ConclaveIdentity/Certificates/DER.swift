@@ -18,7 +18,9 @@ struct DER {
         static let utf16: UInt8 = 0x1E
         static let sequence: UInt8 = 0x30
         static let set: UInt8 = 0x31
+        static let email: UInt8 = 0x81
         static let hostName: UInt8 = 0x82
+        static let uri: UInt8 = 0x86
         static let address: UInt8 = 0x87
         static let version: UInt8 = 0xA0
         static let extensions: UInt8 = 0xA3
@@ -58,6 +60,16 @@ struct DER {
         }
         guard parts.count >= count else { throw Self.malformed }
         return parts
+    }
+
+    /// This value as a list of extensions or attributes: the content of each one's last part, by its identifier.
+    func entries() throws(SecurityError) -> [String: ArraySlice<UInt8>] {
+        var entries: [String: ArraySlice<UInt8>] = [:]
+        for entry in try parts() {
+            let parts = try entry.parts(atLeast: 2)
+            entries[try parts[0].identifier()] = parts[parts.count - 1].content
+        }
+        return entries
     }
 
     /// An object identifier with dots: `2.5.4.3`.

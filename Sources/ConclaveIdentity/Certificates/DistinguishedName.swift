@@ -61,8 +61,9 @@ package enum DistinguishedName {
 
     /// A name as a certificate's is written: `cn=alice, o="Ops, North"` becomes `CN=alice,O=Ops\, North`.
     ///
-    /// - Returns: `nil` for what is no name.
+    /// - Returns: `nil` for what is neither such a name nor an ``AlternativeName``.
     package static func canonical(_ text: String) -> String? {
+        if let name = AlternativeName(text) { return name.description }
         var (rest, name) = (Array(text.utf8)[...], "")
         while let attribute = attribute(&rest) {
             name += attribute

@@ -11,33 +11,40 @@ import ConclaveCore
 package struct JavaKeyStore {
     package static let magic: [UInt8] = [0xFE, 0xED, 0xFE, 0xED]
     package static let wrongPassword = SecurityError("the password does not open it")
+    package static let otherKeyPassword = SecurityError(
+        "the store opens, but its key has another password; keytool -keypasswd gives it that of the store")
 
-    /// The certificates that stand alone, and the first one of each key: Java trusts both.
+    /// A private key with its certificates.
+    package struct Entry {
+        package let chain: [[UInt8]]
+        fileprivate let protectedKey: [UInt8]
+    }
+
+    /// The certificates that are entries of their own.
     package private(set) var trusted: [[UInt8]] = []
-    /// The certificates of the first key.
-    package private(set) var chain: [[UInt8]] = []
-    private var protectedKey: [UInt8]?
+    package private(set) var entries: [Entry] = []
     /// UTF-16, big-endian.
     private let password: [UInt8]
+    private let hasPassword: Bool
 
     private static let hashBytes = 20
 
     /// - Parameter password: without one the checksum is not looked at; certificates are no secret.
     package init(_ bytes: [UInt8], password: String?) throws(SecurityError) {
         self.password = (password ?? "").utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
+        hasPassword = password != nil
         let body = Array(bytes.dropLast(Self.hashBytes))
         var reader = ByteReader(body)
         do { try readEntries(&reader) } catch { throw SecurityError("it is a damaged JKS file") }
         let checksum = SHA1.hash(self.password + Array("Mighty Aphrodite".utf8) + body)
-        guard password == nil || checksum.isSameSecret(as: bytes.suffix(Self.hashBytes)) else {
-            throw Self.wrongPassword
-        }
+        guard hasPassword, !checksum.isSameSecret(as: bytes.suffix(Self.hashBytes)) else { return }
+        guard entries.contains(where: { (try? privateKey(of: $0)) != nil }) else { throw Self.wrongPassword }
+        throw SecurityError("the password opens its key, but the store has another one, or is damaged")
     }
 
-    /// The first key, in PKCS8; `nil` if there is none. Stored as `salt (20) | key XOR stream | check (20)`.
-    package func privateKey() throws(SecurityError) -> [UInt8]? {
-        guard let protectedKey else { return nil }
-        let parts = try DER(protectedKey[...]).parts(atLeast: 2)
+    /// In PKCS8. Stored as `salt (20) | key XOR stream | check (20)`.
+    package func privateKey(of entry: Entry) throws(SecurityError) -> [UInt8] {
+        let parts = try DER(entry.protectedKey[...]).parts(atLeast: 2)
         guard try parts[0].parts(atLeast: 1)[0].identifier() == "1.3.6.1.4.1.42.2.17.1.1" else {
             throw SecurityError("its key is protected in an unknown way")
         }
@@ -49,7 +56,7 @@ package struct JavaKeyStore {
             key[index] ^= stream[index % Self.hashBytes]
         }
         guard SHA1.hash(password + key).isSameSecret(as: sealed.suffix(Self.hashBytes)) else {
-            throw Self.wrongPassword
+            throw hasPassword ? Self.otherKeyPassword : Self.wrongPassword
         }
         return key
     }
@@ -68,8 +75,8 @@ package struct JavaKeyStore {
                 try Self.skipText(&reader)
                 certificates.append(try reader.readBuffer() ?? [])
             }
-            trusted += certificates.prefix(1)
-            if protectedKey == nil, key != nil { (protectedKey, chain) = (key, certificates) }
+            if kind == 2 { trusted += certificates }
+            if let key { entries.append(Entry(chain: certificates, protectedKey: key)) }
         }
         guard reader.isAtEnd else { throw .invalid("bytes behind the entries") }
     }

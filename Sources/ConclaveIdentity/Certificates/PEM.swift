@@ -7,17 +7,27 @@ package struct PEM {
     /// `nil` if no block begins in the bytes.
     package init?(_ bytes: [UInt8]) {
         // Blanks, carriage returns and a mark of byte order mean nothing.
-        lines = bytes.split(separator: 0x0A).map { line in
-            String(decoding: line.filter { 0x21..<0x7F ~= $0 }, as: UTF8.self)
-        }
+        lines = bytes.split(separator: 0x0A).flatMap { Self.parted($0.filter { 0x21..<0x7F ~= $0 }) }
         guard lines.contains(where: { $0.hasPrefix("-----BEGIN") }) else { return nil }
     }
 
-    package var hasPrivateKey: Bool { lines.contains { $0.hasSuffix("PRIVATEKEY-----") } }
-
-    /// Whether a key needs a password, in the new form or in the old one.
-    package var isEncrypted: Bool {
-        lines.contains { $0.hasPrefix("-----BEGINENCRYPTED") || $0.hasPrefix("Proc-Type:") }
+    /// The first private key, in the strict form that the TLS library reads; `nil` if there is none.
+    package func privateKey() throws(SecurityError) -> (text: String, isEncrypted: Bool)? {
+        let (begin, ending) = ("-----BEGIN", "PRIVATEKEY-----")
+        guard let start = lines.firstIndex(where: { $0.hasPrefix(begin) && $0.hasSuffix(ending) }) else { return nil }
+        let kind = lines[start].dropFirst(begin.count).dropLast(ending.count)
+        guard let end = lines[start...].firstIndex(of: "-----END\(kind)\(ending)") else {
+            throw SecurityError("its PRIVATE KEY is damaged")
+        }
+        let inside = lines[(start + 1)..<end].filter { !$0.isEmpty }
+        // The old form names its cipher in headers.
+        let headers = inside.prefix { $0.contains(":") }.map { $0.replacing(":", with: ": ") + "\n" }
+        guard let key = Base64.decode(inside.dropFirst(headers.count).joined()) else {
+            throw SecurityError("its PRIVATE KEY is damaged")
+        }
+        let label = kind.isEmpty ? "PRIVATE KEY" : "\(kind) PRIVATE KEY"
+        let text = Self.text(label, key, headers: headers.isEmpty ? "" : headers.joined() + "\n")
+        return (text, kind == "ENCRYPTED" || !headers.isEmpty)
     }
 
     /// The contents of all blocks with a label. One that is cut off is an error: the file may be half written.
@@ -34,8 +44,17 @@ package struct PEM {
         return blocks
     }
 
-    package static func text(_ label: String, _ bytes: [UInt8]) -> String {
+    package static func text(_ label: String, _ bytes: [UInt8], headers: String = "") -> String {
         let lines = stride(from: 0, to: bytes.count, by: 48).map { Base64.encode(Array(bytes[$0...].prefix(48))) }
-        return "-----BEGIN \(label)-----\n\(lines.joined(separator: "\n"))\n-----END \(label)-----\n"
+        return "-----BEGIN \(label)-----\n\(headers)\(lines.joined(separator: "\n"))\n-----END \(label)-----\n"
+    }
+
+    /// Where files were joined without a newline, the end of one block shares a line with what follows it.
+    private static func parted(_ line: [UInt8]) -> [String] {
+        let (end, dashes) = (Array("-----END".utf8), Array("-----".utf8))
+        guard line.starts(with: end), let close = line.dropFirst(end.count).firstRange(of: dashes) else {
+            return [String(decoding: line, as: UTF8.self)]
+        }
+        return [line[..<close.upperBound], line[close.upperBound...]].map { String(decoding: $0, as: UTF8.self) }
     }
 }

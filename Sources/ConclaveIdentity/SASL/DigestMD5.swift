@@ -58,14 +58,15 @@ package struct DigestMD5: Sendable {
             fields["charset", default: "utf-8"] == "utf-8"
         else { throw SecurityError("the response does not answer the challenge") }
         guard fields["authzid", default: user] == user else { throw SecurityError("nobody may act for another user") }
-        // An unknown user costs the same work, so that the time does not tell who is known.
-        let login = logins.filter { $0.user.utf8.elementsEqual(user.utf8) }.last
-        // Java hashes what the RFC says; kazoo always hashes UTF-8.
-        for encoding in [Self.latinIfPossible, { Array($0.utf8) }] {
-            let proof = Self.proof(fields, password: login?.password ?? "", encoding)
-            if proof.response.utf8.isSameSecret(as: response.utf8), login != nil { return (user, proof.confirmation) }
+        for password in logins.passwords(of: user.utf8) {
+            // Java hashes what the RFC says; kazoo always hashes UTF-8.
+            for encoding in [Self.latinIfPossible, { Array($0.utf8) }] {
+                let proof = Self.proof(fields, password: password ?? "", encoding)
+                guard proof.response.utf8.isSameSecret(as: response.utf8), password != nil else { continue }
+                return (user, proof.confirmation)
+            }
         }
-        throw SecurityError("the user is unknown, or the password is wrong")
+        throw SecurityError(logins.reasonToRefuse(user))
     }
 
     // MARK: The client

@@ -6,6 +6,8 @@ package enum KerberosStep: Equatable, Sendable {
     /// At a server: the client has proven itself.
     case accepted(user: String)
     case failed(String)
+    /// At a client: there is no ticket at the moment.
+    case outage(String)
     /// Too many logins wait. That says nothing about this one: another connection may succeed.
     case busy
 }

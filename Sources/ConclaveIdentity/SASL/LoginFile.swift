@@ -1,7 +1,7 @@
 /// A login file of Java (JAAS), in which operators of Apache ZooKeeper keep names and passwords.
 ///
 /// ```
-/// file  = { name "{" entry { entry } "}" ";" }
+/// file  = { name "{" { entry } "}" ";" }
 /// entry = class flag { key "=" value } ";"
 /// ```
 ///
@@ -12,8 +12,11 @@ package struct LoginFile: Sendable {
 
     private var kerberosSections: Set<String> = []
 
-    /// - Parameter environment: what `${NAME}` stands for in a value.
-    package init(_ text: String, environment: [String: String] = [:]) throws(SecurityError) {
+    /// - Parameters:
+    ///   - environment: what `${NAME}` stands for in a value.
+    ///   - used: the sections that will be asked for; `nil` for all. The variables of others need not exist.
+    package init(_ text: String, environment: [String: String] = [:], using used: [String]? = nil) throws(SecurityError)
+    {
         var scanner = LoginScanner(text)
         while let token = try scanner.next() {
             guard case .word(let name) = token, try scanner.next() == .mark("{") else {
@@ -21,10 +24,10 @@ package struct LoginFile: Sendable {
             }
             guard sections[name] == nil else { throw scanner.error("the section \(name) is given again") }
             var options: [String: String] = [:]
-            repeat {
-                let module = try Self.entry(&scanner, into: &options, environment)
+            while try !scanner.takes("}") {
+                let module = try Self.entry(&scanner, into: &options, used?.contains(name) == false ? nil : environment)
                 if module.hasSuffix("Krb5LoginModule") { kerberosSections.insert(name) }
-            } while try !scanner.takes("}")
+            }
             guard try scanner.takes(";") else { throw scanner.error("the ; behind the } of \(name) is missing") }
             sections[name] = options
         }
@@ -50,24 +53,19 @@ package struct LoginFile: Sendable {
     package func kerberos(of section: String) -> KerberosKeys? {
         guard kerberosSections.contains(section), let options = sections[section] else { return nil }
         return KerberosKeys(
-            keytab: options["keyTab"], principal: options["principal"] == "*" ? nil : options["principal"])
+            keytab: options["keyTab"].map(Self.path),
+            principal: options["principal"] == "*" ? nil : options["principal"])
     }
 
-    /// Reads the plain form: a line `NAME:PASSWORD` for each user; lines that begin with `#` are comments.
-    package static func users(inList text: String) throws(SecurityError) -> [Login] {
-        var users: [Login] = []
-        for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
-        where !line.isEmpty && !line.hasPrefix("#") {
-            let parts = line.split(separator: ":", maxSplits: 1)
-            guard parts.count == 2 else { throw SecurityError("line \(index + 1): must look like NAME:PASSWORD") }
-            users.append(Login(user: String(parts[0]), password: String(parts[1])))
-        }
-        return users
+    /// Java takes a URL of the scheme `file` wherever a login file or a keytab is named.
+    package static func path(_ location: String) -> String {
+        guard let start = ["file://", "file:"].first(where: location.lowercased().hasPrefix) else { return location }
+        return String(location.dropFirst(start.count))
     }
 
     /// - Returns: its class.
     private static func entry(
-        _ scanner: inout LoginScanner, into options: inout [String: String], _ environment: [String: String]
+        _ scanner: inout LoginScanner, into options: inout [String: String], _ environment: [String: String]?
     ) throws(SecurityError) -> String {
         guard case .word(let module) = try scanner.next(), case .word(let flag) = try scanner.next(),
             ["required", "requisite", "sufficient", "optional"].contains(flag.lowercased())
@@ -80,6 +78,7 @@ package struct LoginFile: Sendable {
             guard try scanner.takes("="), case .word(let value) = try scanner.next() else {
                 throw scanner.error("an option must look like key=\"value\"")
             }
+            guard let environment else { continue }
             guard let expanded = expand(value, environment) else {
                 throw scanner.error("\(key) names a variable that is not in the environment, or is empty there")
             }
@@ -88,74 +87,19 @@ package struct LoginFile: Sendable {
         return module
     }
 
+    /// As in Java, `${/}` is the separator of paths and `${{…}}` stays as it is.
     private static func expand(_ value: String, _ environment: [String: String]) -> String? {
-        var (text, rest) = ("", value[...])
-        while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
-            guard let found = environment[String(rest[start.upperBound..<end])], !found.isEmpty else { return nil }
-            text += rest[..<start.lowerBound] + found
-            rest = rest[end...].dropFirst()
-        }
-        return text + rest
-    }
-}
-
-/// Cuts a login file into words and marks.
-private struct LoginScanner {
-    enum Token: Equatable {
-        case word(String)
-        case mark(Character)
-    }
-
-    private var rest: Substring
-    private var line = 1
-
-    init(_ text: String) { rest = text[...] }
-
-    func error(_ sentence: String) -> SecurityError { SecurityError("line \(line): \(sentence)") }
-
-    /// Goes past a mark if it comes next.
-    mutating func takes(_ mark: Character) throws(SecurityError) -> Bool {
-        var ahead = self
-        guard try ahead.next() == .mark(mark) else { return false }
-        self = ahead
-        return true
-    }
-
-    mutating func next() throws(SecurityError) -> Token? {
-        try skipBlanksAndComments()
-        guard let first = rest.popFirst() else { return nil }
-        if "{};=".contains(first) { return .mark(first) }
-        if first == "\"" { return .word(try quoted()) }
-        guard first != "#" else { throw error("# begins no comment here; // does") }
-        let isPlain = { (character: Character) in character.isLetter || "$_-*.".contains(character) }
-        guard isPlain(first) else { throw error("a value with such characters needs quotes") }
-        let tail = rest.prefix { isPlain($0) || $0.isNumber }
-        rest = rest[tail.endIndex...]
-        return .word(String(first) + tail)
-    }
-
-    private mutating func quoted() throws(SecurityError) -> String {
-        var text = ""
-        while let character = rest.popFirst(), !character.isNewline {
-            if character == "\"" { return text }
-            guard let meant = character == "\\" ? rest.popFirst() : character else { break }
-            text.append(meant)
-        }
-        throw error("a quote does not end in its line")
-    }
-
-    private mutating func skipBlanksAndComments() throws(SecurityError) {
-        while true {
-            var skipped = rest.prefix(while: \.isWhitespace)
-            if rest.hasPrefix("//") {
-                skipped = rest.prefix { !$0.isNewline }
-            } else if rest.hasPrefix("/*") {
-                guard let end = rest.dropFirst(2).firstRange(of: "*/") else { throw error("a comment does not end") }
-                skipped = rest[..<end.upperBound]
+        var (text, rest) = ([UInt8](), Array(value.utf8)[...])
+        while let start = rest.firstRange(of: "${".utf8) {
+            let isLiteral = rest[start.upperBound...].first == UInt8(ascii: "{")
+            guard let end = rest[start.upperBound...].firstRange(of: (isLiteral ? "}}" : "}").utf8) else { break }
+            let name = String(decoding: rest[start.upperBound..<end.lowerBound], as: UTF8.self)
+            guard let found = isLiteral ? "${\(name)}}" : name == "/" ? name : environment[name], !found.isEmpty else {
+                return nil
             }
-            if skipped.isEmpty { return }
-            line += skipped.count(where: \.isNewline)
-            rest = rest[skipped.endIndex...]
+            text += rest[..<start.lowerBound] + found.utf8
+            rest = rest[end.upperBound...]
         }
+        return String(decoding: text + rest, as: UTF8.self)
     }
 }

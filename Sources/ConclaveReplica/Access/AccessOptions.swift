@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveIdentity
 import ConclaveTree
 
@@ -10,8 +11,10 @@ package struct AccessOptions: Sendable {
     package var schemes: [Scheme] = []
     /// A connection needs an identity of one of these; empty for no such rule.
     package var requiredSchemes: [Scheme] = []
-    /// The subject of the certificate that may do everything.
+    /// The id of the certificate that may do everything.
     package var superSubject: String?
+    /// Whether clients have a port that speaks only TLS.
+    package var hasSecurePort = false
     /// Who gets in by DIGEST-MD5.
     package var logins: [Login] = []
     /// Whether somebody asks for ``ServerMachine/takeKerberosTokens()``.
@@ -27,4 +30,12 @@ package struct AccessOptions: Sendable {
     package var audits = false
 
     package init() {}
+
+    /// What a proven id makes of somebody, at any port.
+    func identities(_ scheme: Scheme, _ id: String) -> [Identity] {
+        let supers = scheme == .x509 ? superSubject.map { [$0] } ?? [] : superUsers
+        let own = Identity(scheme: scheme.rawValue, id: id)
+        guard supers.contains(where: { $0.utf8.elementsEqual(id.utf8) }) else { return [own] }
+        return [Identity(scheme: Scheme.superUser.rawValue, id: ""), own]
+    }
 }

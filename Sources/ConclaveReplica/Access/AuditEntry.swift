@@ -18,10 +18,18 @@ package struct AuditEntry: Sendable {
     var flags: Int32?
     var acl: [ACL]?
     var outcome: Outcome
+    /// Of a login. Apache's log has none, so these stand last.
+    private var port: AccessPort?
+    private var reason: String?
 
     package init(_ operation: String, _ outcome: Outcome) {
         self.operation = operation
         self.outcome = outcome
+    }
+
+    init(loginOf identities: [Identity], at port: AccessPort, session: SessionID?, refusedFor reason: String?) {
+        self.init("login", reason == nil ? .success : .failure)
+        (self.identities, self.port, self.session, self.reason) = (identities, port, session, reason)
     }
 
     private static let kinds = [
@@ -37,6 +45,7 @@ package struct AuditEntry: Sendable {
             ("session", session?.description), ("user", identities.map(Self.names) ?? serverUser), ("ip", address),
             ("operation", operation), ("znode", path?.description), ("znode_type", kind),
             ("acl", acl.map { AccessControl.masked($0).text }), ("result", outcome.rawValue),
+            ("port", port?.rawValue), ("reason", reason),
         ]
         return fields.compactMap { key, value in value.map { "\(key)=\($0.visible())" } }.joined(separator: "\t")
     }

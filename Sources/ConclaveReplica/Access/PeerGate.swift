@@ -41,6 +41,8 @@ package struct PeerGate: Sendable {
     private var greeting: (server: ServerID, bytes: [UInt8])?
     /// Why a server that passes has not logged in.
     package private(set) var flaw: String?
+    /// As whom it has.
+    package private(set) var user: String?
 
     package init(_ port: PeerPort, demanding demand: Demand?) {
         self.port = port
@@ -90,7 +92,8 @@ package struct PeerGate: Sendable {
         }
         self.demand = nil
         do {
-            let (_, confirmation) = try demand.conversation.verify(packet.token, among: demand.logins)
+            let (user, confirmation) = try demand.conversation.verify(packet.token, among: demand.logins)
+            self.user = user
             reply += LoginPacket(.done, confirmation).bytes
         } catch {
             flaw = "SASL: \(error)"

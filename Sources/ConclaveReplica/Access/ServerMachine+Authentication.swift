@@ -9,21 +9,40 @@ import ConclaveWire
 extension ServerMachine {
     /// A connection that has just been opened uses TLS.
     ///
-    /// - Parameter subject: of the client's verified certificate; `nil` if it has shown none.
+    /// - Parameter subject: the id of the client's verified certificate; `nil` if it has shown none.
     package mutating func connectionSecured(_ id: ConnectionID, subject: String?) {
         guard let slot = slotIndex[id] else { return }
         slots[slot].isEncrypted = true
-        guard let subject, !subject.isEmpty else { return }
-        let isSuper = options.access.superSubject?.utf8.elementsEqual(subject.utf8) == true
-        if !grant(.x509, subject, isSuper: isSuper, to: slot) { close(slot, .authenticationFailed) }
+        guard let subject, !subject.isEmpty, !grant(options.access.identities(.x509, subject), to: slot) else { return }
+        turnAway(slot, tooManyIdentities)
+    }
+
+    /// Ends a connection whose identity counts no longer. Its session stays until it expires.
+    package mutating func turnAway(_ id: ConnectionID, _ reason: String, at moment: Moment) {
+        advance(to: moment)
+        if let slot = slotIndex[id], slots[slot].phase != .closing { turnAway(slot, reason) }
+    }
+
+    /// Takes other users and passwords, and ends the connections of users who are gone.
+    package mutating func replace(logins: [Login], at moment: Moment) {
+        let gone = Set(options.access.logins.map(\.user)).subtracting(logins.map(\.user))
+        options.access.logins = logins
+        for (id, slot) in slotIndex.sorted(by: { $0.key < $1.key }) where !gone.isEmpty {
+            let user = slots[slot].identities.first { $0.scheme == Scheme.sasl.rawValue && gone.contains($0.id) }
+            if let user { turnAway(id, "the user \(user.id) has been removed", at: moment) }
+        }
+    }
+
+    mutating func turnAway(_ slot: Int, _ reason: String) {
+        noteRefusal(slot, reason)
+        close(slot, .authenticationFailed)
     }
 
     /// Ends a connection that asks for something without an identity that the server demands.
     mutating func refuseStranger(_ slot: Int, _ header: RequestHeader) {
         let schemes = options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
-        noteRefusal(slot, "it has no identity of the scheme \(schemes)")
         replyFailure(slot, xid: header.xid, .saslRequired, zxid: .zero, received: now)
-        close(slot, .authenticationFailed)
+        turnAway(slot, "it has no identity of the scheme \(schemes)")
     }
 
     // MARK: Auth packets
@@ -32,17 +51,17 @@ extension ServerMachine {
         guard case .auth(let scheme, let credential)? = try? ClientRequest.decode(.auth, from: &reader) else {
             return close(slot, .badRequest("an auth packet that cannot be decoded"))
         }
-        guard let identities = proven(by: scheme, credential, slot), grant(identities, to: slot) else {
-            return refuseAuthentication(slot, header)
+        guard let identities = proven(by: scheme, credential, slot) else {
+            return refuseAuthentication(slot, header, "it has proven no identity of the scheme \(scheme.prefix(40))")
         }
+        guard grant(identities, to: slot) else { return refuseAuthentication(slot, header, tooManyIdentities) }
         if scheme == Scheme.digest.rawValue { notePassword(slot) }
         reply(slot, xid: header.xid, zxid: .zero, received: now)
     }
 
-    mutating func refuseAuthentication(_ slot: Int, _ header: RequestHeader) {
-        statistics.authenticationFailures += 1
+    mutating func refuseAuthentication(_ slot: Int, _ header: RequestHeader, _ reason: String) {
         replyFailure(slot, xid: header.xid, .authenticationFailed, zxid: .zero, received: now)
-        close(slot, .authenticationFailed)
+        turnAway(slot, reason)
     }
 
     private func proven(by scheme: String, _ credential: [UInt8], _ slot: Int) -> [Identity]? {
@@ -96,8 +115,9 @@ extension ServerMachine {
 
     mutating func loggedIn(_ slot: Int, _ xid: Int32, as user: String, _ token: [UInt8]?) {
         slots[slot].login = .over
-        let isSuper = options.access.superUsers.contains { $0.utf8.elementsEqual(user.utf8) }
-        guard grant(.sasl, user, isSuper: isSuper, to: slot) else { return failLogin(slot, xid, "too many identities") }
+        guard grant(options.access.identities(.sasl, user), to: slot) else {
+            return failLogin(slot, xid, tooManyIdentities)
+        }
         replySasl(slot, xid, token)
     }
 
@@ -114,35 +134,36 @@ extension ServerMachine {
 
     // MARK: All
 
-    private mutating func grant(_ scheme: Scheme, _ id: String, isSuper: Bool, to slot: Int) -> Bool {
-        let own = Identity(scheme: scheme.rawValue, id: id)
-        return grant(isSuper ? [Identity(scheme: Scheme.superUser.rawValue, id: ""), own] : [own], to: slot)
+    private var tooManyIdentities: String {
+        "it proves identities of more than \(options.sizes.identityBytes) bytes together"
     }
 
     /// - Returns: false if they are too many.
     private mutating func grant(_ identities: [Identity], to slot: Int) -> Bool {
         let new = identities.filter { !slots[slot].identities.contains($0) }
         let limit = options.sizes.identityBytes
-        guard (slots[slot].identities + new).reduce(0, { $0 + $1.wireBytes }) <= limit else {
-            note(.warning, "\(slots[slot].peer) proves identities of more than \(limit) bytes together")
-            return false
-        }
+        guard (slots[slot].identities + new).reduce(0, { $0 + $1.wireBytes }) <= limit else { return false }
         slots[slot].identities += new
         let required = options.access.requiredSchemes
         if new.contains(where: { required.contains(Scheme(rawValue: $0.scheme)) }) { slots[slot].isAdmitted = true }
+        // Anybody can make up identities of the scheme digest, so those of strangers are no logins.
+        if !new.isEmpty, slots[slot].isAdmitted || new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {
+            admitted(slots[slot].identities.prefix(1) + new, at: .client, session: slots[slot].session)
+        }
         return true
     }
 
     private mutating func noteRefusal(_ slot: Int, _ reason: String) {
-        statistics.authenticationFailures += 1
-        guard accessNotes.refusals.allows(now: now) else { return }
-        note(.warning, "refused \(slots[slot].peer): \(reason)", .authenticationFailed)
+        let connection = slots[slot]
+        refused(
+            AccessRefusal(at: .client, address: connection.peerAddress, peer: connection.peer, reason),
+            session: connection.session)
     }
 }
 
 /// What has been said in the log about access.
 struct AccessNotes: Sendable {
-    var refusals = NoteBudget()
-    var openNodes = NoteBudget(perSecond: 1)
+    var ledger = AccessLedger()
+    var openNodes = NoteBudget(1)
     var hasToldOfPassword = false
 }

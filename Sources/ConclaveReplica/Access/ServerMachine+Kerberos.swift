@@ -20,7 +20,7 @@ extension ServerMachine {
             slots[slot].login = .kerberos
             replySasl(slot, xid, token)
         case .accepted(let user): loggedIn(slot, xid, as: user, nil)
-        case .failed(let reason): failLogin(slot, xid, reason)
+        case .failed(let reason), .outage(let reason): failLogin(slot, xid, reason)
         // Without a refusal, which would end the client's session: it connects again.
         case .busy: close(slot, .badRequest("too many logins wait"))
         }

@@ -139,7 +139,7 @@ extension ServerMachine {
         let session = request.session
         // A certificate cannot come later, so such a connection must not drive the session's owner away.
         guard slots[slot].isAdmitted || options.access.requiredSchemes != [.x509] else {
-            return close(slot, .authenticationFailed)
+            return turnAway(slot, "it has no identity of the scheme x509")
         }
         let isRightful = SessionPassword.matches(request.password, session: session)
         if isRightful, reattachLocally(slot, session, timeoutMilliseconds: timeoutMilliseconds) { return }

@@ -28,8 +28,6 @@ extension ServerMachine {
     /// Whether a connection uses TLS.
     package func isEncrypted(_ id: ConnectionID) -> Bool { slotIndex[id].map { slots[$0].isEncrypted } ?? false }
 
-    package mutating func visitorRefused() { statistics.authenticationFailures += 1 }
-
     // MARK: Writes
 
     /// Sends one request as a client would, in a session of its own: lists, quotas, the audit log and the leader all apply.

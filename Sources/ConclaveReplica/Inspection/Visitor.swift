@@ -6,13 +6,15 @@ import ConclaveTree
 package struct Visitor: Sendable {
     package let address: String
     package private(set) var identities: [Identity]
+    /// Why the certificate that it has shown is none of them.
+    package var doubt: String?
 
-    /// - Parameter subject: of a verified certificate.
+    /// - Parameter subject: the id of a verified certificate.
     package init(address: String, subject: String? = nil, _ options: ServerOptions) {
         self.address = address
         identities = [Identity(scheme: Scheme.ip.rawValue, id: address)]
         guard let subject, !subject.isEmpty else { return }
-        add(.x509, subject, isSuper: options.access.superSubject?.utf8.elementsEqual(subject.utf8) == true)
+        identities += options.access.identities(.x509, subject)
     }
 
     package var isSuper: Bool { has(.superUser) }
@@ -27,29 +29,29 @@ package struct Visitor: Sendable {
     }
 
     /// Takes `digest USER:PASSWORD`, `sasl USER:PASSWORD`, `x509` or `ip`.
-    /// - Returns: whether it is accepted.
-    package mutating func prove(_ authorization: String, _ options: ServerOptions) -> Bool {
+    /// - Throws: why it is not accepted, for the log.
+    package mutating func prove(_ authorization: String, _ options: ServerOptions) throws(SecurityError) {
         let name = authorization.utf8.prefix { $0 != UInt8(ascii: " ") }
         let credential = Array(authorization.utf8.dropFirst(name.count + 1))
         let scheme = Scheme(rawValue: String(decoding: name, as: UTF8.self))
         switch scheme {
-        case .ip, .x509: return has(scheme)
+        case .ip, .x509: guard has(scheme) else { throw SecurityError("it has no certificate that counts") }
         case .digest where options.digestAuthentication && !credential.isEmpty:
             identities +=
                 AccessControl.authenticate(
                     scheme: scheme.rawValue, credential: credential, algorithm: options.digestAlgorithm,
                     superDigest: options.superDigest, peerAddress: address) ?? []
-            return true
         case .sasl:
             let user = credential.prefix { $0 != UInt8(ascii: ":") }
-            let login = options.access.logins.last { $0.user.utf8.elementsEqual(user) }
+            let (logins, name) = (options.access.logins, String(decoding: user, as: UTF8.self))
             // Keyed hashes: how long the comparison takes tells nothing about the password.
-            let given = SHA2.hash256(options.access.secret + credential.dropFirst(user.count + 1))
-            let known = SHA2.hash256(options.access.secret + Array((login?.password ?? "").utf8))
-            guard let login, given == known else { return false }
-            add(.sasl, login.user, isSuper: options.access.superUsers.contains { $0.utf8.elementsEqual(user) })
-            return true
-        default: return false
+            let hash = { (password: [UInt8]) in SHA2.hash256(options.access.secret + password) }
+            let given = hash(Array(credential.dropFirst(user.count + 1)))
+            guard logins.passwords(of: user).contains(where: { hash(Array(($0 ?? "").utf8)) == given && $0 != nil })
+            else { throw SecurityError(logins.reasonToRefuse(name)) }
+            identities += options.access.identities(.sasl, name)
+        // The header may be nothing but a secret.
+        default: throw SecurityError("its header Authorization has no scheme that this server takes")
         }
     }
 
@@ -58,10 +60,5 @@ package struct Visitor: Sendable {
         var entry = AuditEntry(operation, outcome)
         entry.identities = identities
         return entry
-    }
-
-    private mutating func add(_ scheme: Scheme, _ id: String, isSuper: Bool) {
-        if isSuper { identities.append(Identity(scheme: Scheme.superUser.rawValue, id: "")) }
-        identities.append(Identity(scheme: scheme.rawValue, id: id))
     }
 }

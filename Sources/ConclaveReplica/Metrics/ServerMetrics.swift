@@ -23,6 +23,8 @@ package struct ServerMetrics: Sendable {
     package private(set) var connectRequests = 0
     package private(set) var returningSessions = 0
     package var rejectedConnections = 0
+    /// At any port.
+    package var failedHandshakes = 0
     package private(set) var silentConnections = 0
     package private(set) var applied: Int64 = 0
     package internal(set) var proposals = 0

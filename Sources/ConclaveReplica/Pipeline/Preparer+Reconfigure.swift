@@ -30,7 +30,7 @@ extension Preparer {
         do throws(Reconfiguration.Refusal) {
             changed = try wish.applied(
                 to: view.configuration, lastSeen: view.lastSeen, at: header.zxid,
-                standaloneEnabled: view.standaloneEnabled)
+                standaloneEnabled: view.standaloneEnabled, needsClientPorts: !options.access.hasSecurePort)
             try Reconfiguration.requireQuorum(of: changed) { view.synced.contains($0) }
         } catch {
             throw Refusal(error.code)

@@ -17,7 +17,7 @@ extension ServerMachine {
         let refusal = SizeRefusal(bytes: bytes, limit: limit(of: header.operation))
         noteOversize(refusal, "\(header.operation.shortName) request", of: slots[slot].peer)
         switch header.operation {
-        case .auth, .sasl: return refuseAuthentication(slot, header)
+        case .auth, .sasl: return refuseAuthentication(slot, header, "its credential is too long")
         // Java's client does not look at the answer, and would go without its watches.
         case .setWatches, .setWatches2: return close(slot, .badRequest("a list of watches of \(bytes) bytes"))
         default: break

@@ -42,3 +42,7 @@ extension AdminCommands {
         return "\(scaled / 10_000).\(fraction)"
     }
 }
+
+extension Double: JSONValue {
+    func write(into text: inout String, depth: Int) { text += AdminCommands.decimal(self) }
+}

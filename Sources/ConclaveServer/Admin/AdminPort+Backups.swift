@@ -39,11 +39,14 @@ extension AdminPort {
 
     func requireSuperUser(for command: AdminCommand, _ request: HTTPRequest, _ visitor: Visitor) throws(HTTPError) {
         // A certificate alone is not enough: a browser shows it unasked.
-        guard request["authorization"] != nil else { throw HTTPError(401, "Auth info is missing for the command") }
+        let reason = "\(command.rawValue) is for the super user"
+        guard request["authorization"] != nil else {
+            let error = HTTPError(401, "Auth info is missing for the command")
+            throw refuse(visitor, error, because: reason + ", with the header Authorization")
+        }
         guard visitor.isSuper else {
-            driver.replica.server.visitorRefused()
             driver.writeAudit(visitor.auditEntry(command.rawValue, .failure))
-            throw HTTPError(403, "Not authorized")
+            throw refuse(visitor, HTTPError(403, "Not authorized"), because: reason)
         }
     }
 

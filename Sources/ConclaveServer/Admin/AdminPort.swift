@@ -16,19 +16,12 @@ final class AdminPort {
     /// Whether a snapshot is being fetched or restored.
     var isBackupUnderWay = false
     var lastBackups: [AdminCommand: Instant] = [:]
-    private let tls: TLSSource?
 
-    init(_ driver: ServerDriver, _ door: HTTPDoor) throws(SystemError) {
+    init(_ driver: ServerDriver) throws(SystemError) {
         self.driver = driver
         settings = driver.configuration.http
         worker = try AdminWorker(loop: driver.loop)
         peers = PeerWatch(loop: driver.loop)
-        tls = door.tls
-        guard let tls else { return }
-        let security = driver.configuration.security
-        let watch = CertificateWatch("admin", tls, reloads: security.quorumKeys.reloads, log: driver.log)
-        watch.run(on: driver.loop, everyMilliseconds: Int64(security.reloadMilliseconds))
-        driver.certificates.append(watch)
     }
 
     func close() { worker.close() }
@@ -56,19 +49,33 @@ final class AdminPort {
 
     func visitor(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) -> Visitor {
         let (address, options) = (connection.peer?.javaHost ?? "local", driver.replica.server.options)
-        var visitor = Visitor(address: address, subject: connection.tls?.peer?.subject, options)
-        if !visitor.isSuper, !isGoodForClientPort(connection.tls, from: address) {
-            visitor = Visitor(address: address, options)
-        }
+        var visitor = Visitor(address: address, subject: try? connection.identity?.get(), options)
+        if case .failure(let error) = connection.identity { visitor.doubt = error.description }
         // Those two are meant for a proxy in front of this port.
-        guard let proof = request["authorization"], !proof.hasPrefix("Basic "), !proof.hasPrefix("Bearer ") else {
-            return visitor
+        if let proof = request["authorization"], !proof.hasPrefix("Basic "), !proof.hasPrefix("Bearer ") {
+            do { try visitor.prove(proof, options) } catch {
+                throw refuse(visitor, HTTPError(401, "Not authenticated"), because: error.description)
+            }
         }
-        guard visitor.prove(proof, options) else {
-            driver.replica.server.visitorRefused()
-            throw HTTPError(401, "Not authenticated")
+        // Anybody can make up identities of the scheme digest, so those of strangers are no logins.
+        if visitor.isSignedIn, visitor.isAdmitted(options) || visitor.isSuper,
+            exchange(&connection.loggedIdentities, with: visitor.identities) != visitor.identities
+        {
+            driver.replica.server.admitted(visitor.identities, at: .admin)
         }
         return visitor
+    }
+
+    /// Counts and logs a refusal.
+    ///
+    /// - Parameter reason: for the log, where the answer does not tell it.
+    func refuse(_ visitor: Visitor, _ error: HTTPError, because reason: String? = nil) -> HTTPError {
+        let names = visitor.identities.dropFirst().filter { $0.scheme != Scheme.superUser.rawValue }
+        let who =
+            names.isEmpty ? "" : " (it is \(names.map(AccessControl.publicName).joined(separator: ", ").prefix(300)))"
+        let text = (reason ?? error.message ?? "") + who + (visitor.doubt.map { ": " + $0 } ?? "")
+        driver.refused(AccessRefusal(at: .admin, address: visitor.address, text))
+        return error
     }
 
     /// Refuses whom the ports for clients would refuse.
@@ -76,14 +83,16 @@ final class AdminPort {
         let options = driver.replica.server.options
         guard visitor.isAdmitted(options) else {
             let schemes = options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
-            throw HTTPError(401, "this server shows nodes only to an identity of the scheme \(schemes)")
+            throw refuse(
+                visitor, HTTPError(401, "this server shows nodes only to an identity of the scheme \(schemes)"))
         }
         guard driver.port == nil else { return }
         guard driver.securePort != nil else {
             throw HTTPError(403, "this server has no port for clients, and shows no nodes")
         }
         guard driver.security.clients?.context.settings.clientAuthentication != .need || visitor.has(.x509) else {
-            throw HTTPError(401, "this server shows nodes only to a certificate, over HTTPS (admin.forceHttps)")
+            throw refuse(
+                visitor, HTTPError(401, "this server shows nodes only to a certificate, over HTTPS (admin.forceHttps)"))
         }
     }
 
@@ -92,8 +101,8 @@ final class AdminPort {
         guard !visitor.isSuper,
             ServerDriver.refusal(of: "cons", from: connection.peer, driver.configuration.security) != nil
         else { return }
-        throw HTTPError(
-            403, "this is answered only on the server's own machine and to the super user (conclave.wordsFrom)")
+        let text = "this is answered only on the server's own machine and to the super user (conclave.wordsFrom)"
+        throw refuse(visitor, HTTPError(403, text))
     }
 
     /// `nil` if no list counts.
@@ -101,14 +110,5 @@ final class AdminPort {
 
     func sight(of visitor: Visitor) -> TreeSight {
         TreeSight(driver.replica.server.tree, identities: identities(of: visitor))
-    }
-
-    /// This port trusts the authorities of the servers, which need not be those of the clients.
-    private func isGoodForClientPort(_ engine: TLSEngine?, from address: String) -> Bool {
-        guard let engine, let own = tls?.context.settings, let clients = driver.security.clients?.context.settings
-        else { return false }
-        return own.trustStore == clients.trustStore && (own.checksRevocation || !clients.checksRevocation)
-            && clients.clientAuthentication != TLSSettings.ClientAuthentication.none
-            && (!driver.security.verifiesClientHosts || engine.isPeer(at: address))
     }
 }

@@ -10,11 +10,15 @@ struct BackupDisk: Disk {
         case remote(RemoteFiles, RemoteFiles.File)
     }
 
-    private var disk = FileDisk()
+    private var disk: FileDisk
     /// Stands for every path that is looked at or opened for reading.
     private let remote: RemoteFiles?
 
-    init(reading remote: RemoteFiles? = nil) { self.remote = remote }
+    /// - Parameter closesFolders: see ``FileDisk/closesFolders``.
+    init(reading remote: RemoteFiles? = nil, closesFolders: Bool = false) {
+        self.remote = remote
+        disk = FileDisk(closesFolders: closesFolders)
+    }
 
     // MARK: Reading
 

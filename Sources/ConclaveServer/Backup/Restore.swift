@@ -41,7 +41,7 @@ package struct Restore {
     ///
     /// - Parameter approve: sees the report before anything is written, and says whether to go on.
     package mutating func run(_ order: RestoreOrder, approve: (RestoreReport) throws -> Bool) throws -> RestoreReport {
-        let disk = BackupDisk()
+        let disk = BackupDisk(closesFolders: true)
         var reader = try BackupReader(folder, checksDigests: checksDigests)
         for target in targets { try target.checkIsFree(on: disk) }
         let before = try folder.record()

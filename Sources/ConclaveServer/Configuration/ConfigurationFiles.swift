@@ -38,10 +38,8 @@ package struct ConfigurationFiles: Equatable, Sendable {
 
     /// Makes a committed configuration the one that the server starts with, and forgets the change that led to it.
     ///
-    /// - Parameter listsClientPort: whether it says where this server's clients connect; the main file then no longer
-    ///   does.
     /// - Throws: `.storageFailure`; what was valid before stays valid.
-    package func activate(_ configuration: EnsembleConfiguration, listsClientPort: Bool) throws(ZooKeeperError) {
+    func activate(_ configuration: EnsembleConfiguration, clients: StaticFile.ClientLines) throws(ZooKeeperError) {
         do throws(DiskError) {
             var disk = FileDisk()
             // The list first, then the file that names it.
@@ -58,7 +56,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
                 throw DiskError(.other(errno: 0), path: path, message: "line \(error.line): \(error.message)")
             }
             if file.holdsList { try Self.publish(bytes, to: main + ".bak", permissionsOf: path) }
-            let changed = file.naming(dynamicFile: list, dropsClientPort: listsClientPort)
+            let changed = file.naming(dynamicFile: list, clients)
             if changed != bytes { try Self.publish(changed, to: path, permissionsOf: path) }
             if let pending = try Self.read(next), Self.version(in: pending) <= configuration.version {
                 try disk.remove(next)

@@ -2,7 +2,7 @@
 extension ConfigurationKey {
     static let securitySections: [(title: String, keys: [ConfigurationKey])] = [
         ("TLS for clients", clientTLS + stores(isForQuorum: false)),
-        ("TLS between servers", quorumTLS + stores(isForQuorum: true)),
+        ("TLS between servers", quorumTLS + stores(isForQuorum: true) + dialling),
         ("SASL", logins + quorumLogins), ("Demands and audit", demands),
     ]
 
@@ -21,10 +21,18 @@ extension ConfigurationKey {
             "read the stores again when they change. Apache's default is `false`"),
         .file(
             "conclave.certReloadIntervalMs", .number(\.security.reloadMilliseconds, 10...int32, unit: "milliseconds"),
-            "10000 ms", "how often the files of all stores are looked at"),
+            "10000 ms", "how often the files of all stores, the users and the login file are looked at"),
         .property(
             "X509AuthenticationProvider.superUser", .special(.security(.superSubject)), "none",
-            "the subject of the certificate that may do everything"),
+            "the identity of the certificate that may do everything"),
+        .file(
+            "conclave.x509Identity", .special(.security(.identity)), "`subject`",
+            "`uri`, `dns` or `email`: the first such subject alternative name (SAN) is a client's identity, if it has one"
+        ),
+        .file(
+            "conclave.ignoreListedClientPort", .flag(\.security.ignoresListedPort), "`false`",
+            "only `clientPort` opens a plain port, not the line `server.N`. A [reconfiguration](Resizing.md) can write it"
+        ),
         .property(
             "ssl.authProvider", .optionalText(\.security.certificateProvider), "`x509`",
             "with another value the server does not start"),
@@ -48,15 +56,34 @@ extension ConfigurationKey {
             "`true`", "the certificate of a server that dials must be for a host of its line `server.N`"),
     ]
 
+    private static let dialling: [ConfigurationKey] = [
+        .file(
+            "conclave.ssl.quorum.clientKeyStore.location", .optionalText(\.security.quorumKeys.clientKeyStore.location),
+            "the key store", "another key and certificate for dialling servers"),
+        .property(
+            "conclave.ssl.quorum.clientKeyStore.password", .optionalText(\.security.quorumKeys.clientKeyStore.password),
+            "none", "its password"),
+        .file(
+            "conclave.ssl.quorum.clientKeyStore.passwordPath",
+            .optionalText(\.security.quorumKeys.clientKeyStore.passwordPath), "none",
+            "a file with that password, which counts first"),
+        .file(
+            "conclave.ssl.quorum.clientCertificateFile", .optionalText(\.security.quorumKeys.clientCertificateFile),
+            "none", "its certificate and chain, if that store has only the key"),
+    ]
+
     private static func stores(isForQuorum: Bool) -> [ConfigurationKey] {
         let prefix = isForQuorum ? "ssl.quorum." : "ssl."
         return [
             .property(
                 prefix + "keyStore.location", .optionalText(\.security[quorum: isForQuorum].keyStore.location), "none",
                 "the file with this server's key and certificate: PEM, PKCS12 or JKS"),
+            .file(
+                "conclave.\(prefix)certificateFile", .optionalText(\.security[quorum: isForQuorum].certificateFile),
+                "none", "the certificate and its chain, if the key store has only the key"),
             .property(
                 prefix + "keyStore.password", .optionalText(\.security[quorum: isForQuorum].keyStore.password), "none",
-                "its password"),
+                "the key store's password"),
             .property(
                 prefix + "keyStore.passwordPath", .optionalText(\.security[quorum: isForQuorum].keyStore.passwordPath),
                 "none", "a file with that password, which counts first"),
@@ -110,7 +137,7 @@ extension ConfigurationKey {
         ),
         .file(
             "conclave.users", .optionalText(\.security.usersFile), "none",
-            "a file with a line `NAME:PASSWORD` for each client"),
+            "a file with a line `NAME:PASSWORD` for each client, and `+NAME:PASSWORD` for a second password"),
         .property(
             "sasl.serverconfig", .optionalText(\.security.loginSection), "`Server`",
             "the section of the login file with the clients"),
@@ -167,15 +194,37 @@ extension ConfigurationKey {
             "`allow`, `warn` of or `refuse` ACLs that give everybody more than reading"),
         .file(
             "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
-            "who is answered the four-letter words that tell sessions, paths, addresses or settings"),
+            "who is answered the four-letter words that tell sessions, paths, addresses or settings, or reset statistics"
+        ),
         .member(
             "conclave.refuseUnlisted", .file, .special(.refuseUnlisted),
             "`true` if servers authenticate and `reconfigEnabled=false`", "refuse servers that have no line `server.N`"),
-        .property("audit.enable", .flag(\.security.audits), "`false`", "write a line for each change"),
+        .property(
+            "audit.enable", .flag(\.security.audits), "`false`", "write a line for each change, login and refusal"),
         .file(
             "conclave.auditFile", .optionalText(\.security.auditFile), "`audit.log` in `dataLogDir`",
             "where to; `-` for the standard output"),
     ]
+}
+
+extension ConfigurationKey {
+    /// For a key that protects: what is open when a line or an option that is meant as it does not count.
+    static func consequence(without name: String) -> String {
+        let isOpen = "clients get in without authentication"
+        let consequences = [
+            "sessionRequireClientSASLAuth": isOpen, "enforce.auth.enabled": isOpen, "enforce.auth.schemes": isOpen,
+            "requireClientAuthScheme": isOpen, "audit.enable": "there is no audit log",
+            "admin.forceHttps": "the admin port takes plain HTTP",
+            "admin.needClientAuth": "the admin port needs no certificate",
+            "sslQuorum": "servers talk to each other without TLS",
+            "quorum.auth.serverRequireSasl": "servers get in without a login",
+            "ssl.crl": "revoked certificates get in", "ssl.quorum.crl": "revoked certificates get in",
+            "ssl.ocsp": "no OCSP responder is asked", "ssl.quorum.ocsp": "no OCSP responder is asked",
+            "ssl.clientHostnameVerification": "a client's certificate counts from any address",
+            "conclave.openNodes": "clients may make nodes that everybody may change",
+        ]
+        return consequences[String(name.trimmingPrefix(prefix))].map { "; without it \($0)" } ?? ""
+    }
 }
 
 extension SecuritySettings {

@@ -24,6 +24,11 @@ extension ConfigurationParser {
             configuration.security.superSubject = DistinguishedName.canonical(setting.value)
             guard configuration.security.superSubject == nil else { return }
             reader.warn(setting.line, "\(setting.name) makes nobody the super user: it must look like CN=NAME,O=NAME")
+        case .identity:
+            configuration.security.identityName = AlternativeName.Kind(rawValue: setting.value)
+            guard ["subject", "uri", "dns", "email"].contains(setting.value) else {
+                throw reader.bad(setting.entry, "must be subject, uri, dns or email")
+            }
         case .superUser: if !setting.value.isEmpty { configuration.security.superUsers.append(setting.value) }
         case .openNodes:
             guard let rule = AccessOptions.OpenNodes(rawValue: setting.value) else {
@@ -45,6 +50,18 @@ extension ConfigurationParser {
             try checkPeers()
         } catch {
             throw reader.error(at: line(of: error.key), error.description)
+        }
+        warnOfIdleLists()
+    }
+
+    private mutating func warnOfIdleLists() {
+        let (security, http) = (configuration.security, configuration.http)
+        let usesQuorumKeys = configuration.ensemble?.security.servesTLS == true || http.demandsTLS || http.unifiesPort
+        for (keys, isUsed) in [(security.clientKeys, security.servesTLS), (security.quorumKeys, usesQuorumKeys)]
+        where !isUsed && keys.revocationLists ?? "false" != "false" {
+            let key = keys.prefix + "crl"
+            let other = keys.prefix == "ssl." && usesQuorumKeys ? "; servers and HTTPS go by ssl.quorum.crl" : ""
+            reader.warn(line(of: key), "\(key) has no effect: no port uses the stores \(keys.prefix)…\(other)")
         }
     }
 
@@ -118,5 +135,5 @@ extension ConfigurationParser {
 
 extension SecuritySettings {
     /// Keys with a form of their own.
-    enum Special: Sendable { case port, address, provider, superSubject, superUser, openNodes, wordsFrom }
+    enum Special: Sendable { case port, address, provider, superSubject, identity, superUser, openNodes, wordsFrom }
 }

@@ -57,7 +57,9 @@ struct ConfigurationParser {
             strangers.append(entry)
             let hint =
                 ConfigurationKey.misnamed[entry.key].map { "; the key is \($0)" }
-                ?? ConfigurationKey.suggestion(for: entry.key).map { "; did you mean \($0)?" }
+                ?? ConfigurationKey.suggestion(for: entry.key).map {
+                    "\(ConfigurationKey.consequence(without: $0)); did you mean \($0)?"
+                }
             return reader.warn(entry.line, "unknown key \(Self.visible(entry.key)) has no effect\(hint ?? "")")
         }
         var setting = Setting(entry, key)

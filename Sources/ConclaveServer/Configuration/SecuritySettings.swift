@@ -1,3 +1,4 @@
+import ConclaveIdentity
 import ConclaveReplica
 import ConclaveTree
 
@@ -13,8 +14,14 @@ struct SecuritySettings: Sendable {
     var reloadMilliseconds = 10_000
     var certificateProvider: String?
     var superSubject: String?
+    /// The alternative name that is a client's identity; `nil` for the subject.
+    var identityName: AlternativeName.Kind?
+    /// Whether the address for clients in this server's line `server.N` is passed over.
+    var ignoresListedPort = false
 
     var loginFile: String?
+    /// Java's properties, for `${NAME}` in the login file.
+    var javaProperties: [String: String] = [:]
     var usersFile: String?
     var loginSection: String?
     var superPassword: String?
@@ -68,15 +75,6 @@ extension ServerConfiguration {
 
     /// Where clients connect to ``ZooKeeperServer/port``.
     var mainAddress: String { hasPlainPort || !hasSecurePort ? clientAddress : secureAddress }
-
-    /// Takes the login file that Apache's scripts would hand to Java, unless the configuration names one.
-    mutating func takeLoginFile(fromJavaOptions options: String) {
-        let start = "-Djava.security.auth.login.config="
-        guard security.loginFile == nil,
-            let option = options.split(whereSeparator: \.isWhitespace).last(where: { $0.hasPrefix(start) })
-        else { return }
-        security.loginFile = String(option.dropFirst(start.count).drop { $0 == "=" })
-    }
 }
 
 /// What is wrong with a key, or with its absence.

@@ -31,8 +31,8 @@ extension ServerConfiguration {
     private mutating func takeClientAddress(
         of member: EnsembleMember, _ settings: inout EnsembleSettings, _ warnings: inout [String]
     ) throws(ZooKeeperError) {
-        if let host = member.clientHost, let port = member.clientPort {
-            let line = "\(settings.place(of: "server.\(member.id)"))server.\(member.id): "
+        let line = "\(settings.place(of: "server.\(member.id)"))server.\(member.id): "
+        if let (host, port) = plainAddress(listedFor: member) {
             if settings.clientPortIsChosen, clientPort != 0, clientPort != port {
                 throw Self.bad("\(line)the client port \(port) contradicts clientPort=\(clientPort)")
             }
@@ -47,12 +47,41 @@ extension ServerConfiguration {
             settings.servesClients = false
             if !hasSecurePort { warnings.append("server.\(member.id) has no clientPort: it serves no clients") }
         }
+        if let host = member.clientHost, let port = member.clientPort, plainAddress(listedFor: member) == nil {
+            if port != security.securePort {
+                warnings.append(
+                    "\(line)\(host):\(port) is not opened for clients without TLS; the file says where they connect")
+            } else if security.secureAddress == nil, !settings.clientAddressIsChosen, !host.contains(";") {
+                security.secureAddress = host
+            }
+        }
         let isLocal = member.addresses.allSatisfy { Self.isLoopback($0.host) }
         if settings.servesClients || hasSecurePort, security.secureAddress == nil, !isLocal,
             Self.isLoopback(clientAddress)
         {
             warnings.append(settings.place(of: "clientPort") + Self.onlyLocal(clientAddress))
         }
+    }
+
+    /// Where a line `server.N` has this server serve clients without TLS; `nil` if it says nothing, or nothing that counts.
+    private func plainAddress(listedFor member: EnsembleMember) -> (host: String, port: Int)? {
+        guard let host = member.clientHost, let port = member.clientPort, !security.ignoresListedPort,
+            !host.contains(";")
+        else { return nil }
+        // Two addresses can have the same port.
+        let isElsewhere = security.secureAddress.map { $0 != host && !Self.isWildcard($0) && !Self.isWildcard(host) }
+        return port == security.securePort && isElsewhere != true ? nil : (host, port)
+    }
+
+    /// What a reconfiguration is to do to this server's file, given its new line.
+    ///
+    /// Whoever may reconfigure must not open a server that has TLS to clients without it.
+    func clientLines(after member: EnsembleMember?) -> StaticFile.ClientLines {
+        guard let (host, _) = member.flatMap(plainAddress) else { return .kept }
+        guard hasSecurePort, !hasPlainPort || Self.isLoopback(clientAddress) && !Self.isLoopback(host) else {
+            return .dropped
+        }
+        return .pinned(hasPlainPort ? (clientAddress, clientPort) : nil)
     }
 
     private static func bad(_ sentence: String) -> ZooKeeperError {

@@ -14,16 +14,15 @@ extension ServerConfiguration {
     public static func load(
         file: String
     ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
-        try load(file: file, javaOptions: "")
+        try load(file: file, javaOptions: JavaOptions())
     }
 
-    /// - Parameter javaOptions: what Apache's scripts would hand to Java. They may name a login file.
+    /// - Parameter javaOptions: they count where the file says nothing.
     package static func load(
-        file: String, javaOptions: String
+        file: String, javaOptions: JavaOptions
     ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
         var parser = ConfigurationParser(file: file)
         try parser.take(properties(of: file, required(file)))
-        parser.configuration.takeLoginFile(fromJavaOptions: javaOptions)
         let files = ConfigurationFiles(main: file)
         if let dynamic = parser.dynamicFile {
             let bytes = try required(dynamic.path)
@@ -34,6 +33,7 @@ extension ServerConfiguration {
                 try parser.takePending(properties(of: files.next, bytes), file: files.next)
             }
         }
+        javaOptions.apply(to: &parser)
         var (configuration, warnings) = try parser.finish()
         configuration.ensemble?.files = files
         warnings += configuration.takeFolders(of: parser)

@@ -6,6 +6,15 @@ import ConclaveCore
 ///
 /// Comments, order and spelling of everything else stay as their author left them; only UTF-16 becomes UTF-8.
 struct StaticFile {
+    /// What becomes of the lines that say where clients connect without TLS.
+    enum ClientLines {
+        case kept
+        /// The list says it.
+        case dropped
+        /// This address counts, or none, whatever the list says.
+        case pinned((host: String, port: Int)?)
+    }
+
     private let bytes: [UInt8]
     private let properties: Properties
 
@@ -18,12 +27,20 @@ struct StaticFile {
     var holdsList: Bool { properties.entries.contains { ServerList.contains(key: $0.key) } }
 
     /// The file without a list of servers, and with the name of the file that holds it instead.
-    ///
-    /// - Parameter dropsClientPort: whether the list says where this server's clients connect, so that the file must
-    ///   not.
-    func naming(dynamicFile path: String, dropsClientPort: Bool) -> [UInt8] {
+    func naming(dynamicFile path: String, _ clients: ClientLines) -> [UInt8] {
+        var (replaced, added) = (["dynamicConfigFile", "peerType"], "")
+        switch clients {
+        case .kept: break
+        case .dropped: replaced += ["clientPort", "clientPortAddress"]
+        case .pinned(let address):
+            replaced +=
+                ["conclave.ignoreListedClientPort"] + (address == nil ? [] : ["clientPort", "clientPortAddress"])
+            added = address.map { "clientPort=\($0.port)\nclientPortAddress=\($0.host)\n" } ?? ""
+            added += "conclave.ignoreListedClientPort=true\n"
+        }
         var dropped: Set<Int> = []
-        for entry in properties.entries where Self.isReplaced(entry.key, dropsClientPort: dropsClientPort) {
+        for entry in properties.entries
+        where ServerList.contains(key: entry.key) || replaced.contains(ConfigurationKey.find(entry.key)?.name ?? "") {
             dropped.formUnion(entry.line...entry.lastLine)
         }
         var result: [UInt8] = []
@@ -34,17 +51,8 @@ struct StaticFile {
         if let last = result.last, last != UInt8(ascii: "\n"), last != UInt8(ascii: "\r") {
             result.append(UInt8(ascii: "\n"))
         }
-        result.append(contentsOf: "dynamicConfigFile=\(Self.escaped(path))\n".utf8)
+        result.append(contentsOf: "\(added)dynamicConfigFile=\(Self.escaped(path))\n".utf8)
         return result
-    }
-
-    private static func isReplaced(_ key: String, dropsClientPort: Bool) -> Bool {
-        if ServerList.contains(key: key) { return true }
-        switch ConfigurationKey.find(key)?.name {
-        case "dynamicConfigFile", "peerType": return true
-        case "clientPort", "clientPortAddress": return dropsClientPort
-        default: return false
-        }
     }
 
     /// Lines with what ends them. Their numbers are those of the characters' lines: neither encoding has other bytes

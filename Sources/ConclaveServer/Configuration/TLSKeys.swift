@@ -1,3 +1,4 @@
+import ConclaveIdentity
 import ConclaveTLS
 
 /// The values of the keys `ssl.…` or `ssl.quorum.…` as they are written. They are judged only if TLS is used, and then
@@ -14,6 +15,10 @@ struct TLSKeys: Sendable {
 
     let prefix: String
     var keyStore = Store()
+    var certificateFile: String?
+    /// With what this server dials others, if not with the key above.
+    var clientKeyStore = Store()
+    var clientCertificateFile: String?
     var trustStore = Store()
     var highestProtocol: String?
     var enabledProtocols: String?
@@ -33,6 +38,7 @@ struct TLSKeys: Sendable {
         var settings = TLSSettings()
         settings.keyPrefix = prefix
         (settings.keyStore, settings.trustStore) = (keyStore.file, trustStore.file)
+        (settings.certificateFile, settings.uses) = (certificateFile, [.server])
         guard let demand = TLSSettings.ClientAuthentication(rawValue: clientAuthentication?.lowercased() ?? "need")
         else { throw problem("clientAuth", "must be none, want or need") }
         guard settings.trustStore != nil || demand == .none && !isForQuorum else {
@@ -46,6 +52,25 @@ struct TLSKeys: Sendable {
         settings.checksRevocation = try flag(revocationLists, "crl") ?? false
         _ = try verifiesDialler()
         return settings
+    }
+
+    /// For the ports between servers, and for dialling them if that has a key of its own.
+    ///
+    /// - Parameter hosts: those of this server's line.
+    func settings(ofServerAt hosts: [String]) throws(KeyProblem) -> (accepting: TLSSettings, dialling: TLSSettings?) {
+        var accepting = try settings()
+        let (hosts, isAsked) = (
+            hosts.filter { !ServerConfiguration.isWildcard($0) }, accepting.clientAuthentication != .some(.none)
+        )
+        accepting.peersExpect = accepting.verifiesHost ? hosts : []
+        guard let key = clientKeyStore.file else {
+            if isAsked { accepting.uses.append(.client) }
+            return (accepting, nil)
+        }
+        var dialling = accepting
+        (dialling.keyStore, dialling.certificateFile, dialling.uses) = (key, clientCertificateFile, [.client])
+        dialling.peersExpect = try verifiesDialler() ? hosts : []
+        return (accepting, dialling)
     }
 
     /// Whether the certificate of who connects must be for its host.
@@ -63,6 +88,10 @@ struct TLSKeys: Sendable {
         guard contextSupplier == nil else { throw problem("context.supplier.class", "there is no Java to run it") }
         guard try flag(onlineStatus, "ocsp") != true else {
             throw problem("ocsp", "no OCSP responder is asked; use \(prefix)crl=true with CRLs in the trust store")
+        }
+        if clientCertificateFile != nil, clientKeyStore.location == nil {
+            throw KeyProblem(
+                "conclave.\(prefix)clientCertificateFile", "needs conclave.\(prefix)clientKeyStore.location")
         }
         for (name, store) in [("keyStore", keyStore), ("trustStore", trustStore)] {
             guard let type = store.type, !["PEM", "PKCS12", "JKS"].contains(type.uppercased()) else { continue }

@@ -8,6 +8,8 @@ struct ValueReader {
     let file: String
     /// Sentences, each with file and line.
     private(set) var warnings: [String] = []
+    /// Where the entries come from that have a line beyond those of the file.
+    var origins: [Int: String] = [:]
 
     init(file: String) { self.file = file }
 
@@ -49,7 +51,9 @@ struct ValueReader {
             return special
         case .ignored(let reason, let harmless):
             if let reason, !harmless.contains(setting.value.lowercased()) {
-                warn(setting.line, "\(setting.name) has no effect: \(reason)")
+                warn(
+                    setting.line,
+                    "\(setting.name) has no effect: \(reason)\(ConfigurationKey.consequence(without: setting.name))")
             }
         }
         return nil
@@ -94,7 +98,8 @@ struct ValueReader {
         case "false": return false
         default:
             guard setting.reading == .property else { throw bad(setting.entry, "must be true or false") }
-            warn(setting.line, "\(setting.name)=\(setting.value) counts as false: only true is true")
+            let consequence = ConfigurationKey.consequence(without: setting.name)
+            warn(setting.line, "\(setting.name)=\(setting.value) counts as false: only true is true\(consequence)")
             return false
         }
     }
@@ -134,7 +139,9 @@ struct ValueReader {
 
     // MARK: Messages
 
-    mutating func warn(_ line: Int, _ sentence: String) { warnings.append("\(file):\(line): \(sentence)") }
+    mutating func warn(_ line: Int, _ sentence: String) {
+        warnings.append("\(origins[line] ?? "\(file):\(line)"): \(sentence)")
+    }
 
     mutating func warn(_ sentence: String) { warnings.append("\(file): \(sentence)") }
 
@@ -145,7 +152,8 @@ struct ValueReader {
     }
 
     func error(at line: Int, _ sentence: String) -> ZooKeeperError {
-        ZooKeeperError(.badConfiguration, message: line > 0 ? "\(file):\(line): \(sentence)" : "\(file): \(sentence)")
+        let place = origins[line] ?? (line > 0 ? "\(file):\(line)" : file)
+        return ZooKeeperError(.badConfiguration, message: "\(place): \(sentence)")
     }
 
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError { error(at: 0, "\(key) is missing: \(meaning)") }

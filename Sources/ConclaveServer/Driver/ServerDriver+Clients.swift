@@ -29,11 +29,12 @@ extension ServerDriver {
         shakeHands(socket, peer, address, allowsPlain: !isSecure)
     }
 
-    func serve(_ socket: Socket, _ peer: SocketAddress?, _ address: String, tls: TLSEngine?) {
+    func serve(_ socket: Socket, _ peer: SocketAddress?, _ address: String, tls: TLSEngine?, as subject: String? = nil)
+    {
         let moment = exactMoment
         let id = replica.server.connectionOpened(
             peer: peer?.javaDescription ?? "local", peerAddress: address, at: moment)
-        let link = ClientLink(id: id, address: address, driver: self)
+        let link = ClientLink(id: id, address: address, tls: tls, driver: self)
         do throws(SystemError) {
             var options = Connection.Options()
             // The machine bounds what waits: one answer, however long, and some more. This only stops what got past it.
@@ -47,8 +48,8 @@ extension ServerDriver {
         }
         connections[id] = link
         guard let tls else { return }
-        replica.server.connectionSecured(id, subject: tls.peer?.subject)
-        let (name, how) = (tls.peer?.subject ?? "no certificate", tls.isResumed ? "resumed" : "new")
+        replica.server.connectionSecured(id, subject: subject)
+        let (name, how) = (subject ?? "no certificate", tls.isResumed ? "resumed" : "new")
         note(.debug, "\(address) (\(name)) speaks \(tls.agreement), \(how)")
     }
 
@@ -128,6 +129,7 @@ extension ServerDriver {
 final class ClientLink: ConnectionDelegate {
     let id: ConnectionID
     let address: String
+    let tls: TLSEngine?
     var login: KerberosConversation?
     private var hasSpoken = false
     // Weak: a connection may tell its end after the server has gone.
@@ -135,8 +137,9 @@ final class ClientLink: ConnectionDelegate {
     // Set directly after the link is made, before anything can call it.
     var connection: Connection!
 
-    init(id: ConnectionID, address: String, driver: ServerDriver) {
+    init(id: ConnectionID, address: String, tls: TLSEngine?, driver: ServerDriver) {
         self.id = id
+        self.tls = tls
         self.address = address
         self.driver = driver
     }

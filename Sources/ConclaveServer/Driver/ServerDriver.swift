@@ -35,9 +35,7 @@ final class ServerDriver {
     let audit: AuditLog?
     /// Clients that the machine has not heard of yet.
     let handshakes: TLSAcceptor
-    var failedHandshakes = 0
-    var handshakeNotes = NoteBudget()
-    var certificates: [CertificateWatch] = []
+    let securityWatch: SecurityWatch
     private(set) lazy var monitor = Monitor(self)
     /// The ports for clients, if there are such.
     private(set) var port: Int?
@@ -60,6 +58,8 @@ final class ServerDriver {
         self.security = security
         self.audit = audit
         handshakes = TLSAcceptor(loop: loop)
+        let interval = Int64(configuration.security.reloadMilliseconds)
+        securityWatch = SecurityWatch(security.gatekeeper, on: loop, everyMilliseconds: interval, log: log)
         self.replica = replica
         self.log = log
         self.ended = ended
@@ -85,7 +85,8 @@ final class ServerDriver {
                 keepsAlive: ensemble.keepsConnectionsAlive,
                 // As much as a leader keeps for a learner: the longest transaction has to fit.
                 outputLimitBytes: replica.options.learnerQueueBytes, security: security.peers,
-                members: { [weak self] in self?.replica.listedMembers ?? [] }, delegate: self)
+                gatekeeper: security.gatekeeper, members: { [weak self] in self?.replica.listedMembers ?? [] },
+                delegate: self)
             peers.sever(from: severed)
             for (port, socket) in sockets.peers { try peers.listen(socket, for: port) }
             self.peers = peers
@@ -100,7 +101,7 @@ final class ServerDriver {
                     onShortage: { [weak self] errno, closed in self?.refused(closed, errno) },
                     onAccept: { [weak self] socket, peer in self?.accept(socket, peer, isSecure: isSecure) }))
         }
-        watchCertificates()
+        watchSecurity()
         try monitor.start(sockets.http)
         writeAudit(AuditEntry("serverStart", .success))
         replica.handle(.start, at: exactMoment)
@@ -112,7 +113,7 @@ final class ServerDriver {
         for listener in listeners { listener.close() }
         handshakes.close()
         monitor.close()
-        certificates = []
+        securityWatch.stop()
     }
 
     /// Refuses new clients, lets what is in flight reach the disk, and ends.

@@ -43,11 +43,12 @@ enum Starter {
             _ = ProcessStatistics.raiseDescriptorLimit()
             var configuration = configuration
             var warnings = try EnsembleStarter.identify(&configuration)
-            let security = try ServerSecurity(configuration)
+            var security = try ServerSecurity(configuration)
             // The sockets first: a used port is found out before a large snapshot is read.
             let sockets = if let opened { opened } else { try Sockets(configuration) }
             opened = sockets
             configuration.http.opened = sockets.http.ports
+            security.complete(admin: sockets.http.admin?.tls, configuration.security)
             warnings += EnsembleStarter.warnings(configuration, listeningAt: sockets.peerAddresses)
             warnings += sockets.warnings + security.warnings
             warnings += security.exposure(

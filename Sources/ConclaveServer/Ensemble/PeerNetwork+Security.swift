@@ -5,6 +5,7 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
+import ConclaveTree
 
 /// From a socket to a connection that the machine may trust: TLS, then SASL, then the list of servers.
 extension PeerNetwork {
@@ -21,17 +22,18 @@ extension PeerNetwork {
         guard let source = security.tls else { return admit(socket, peer, port, nil) }
         if handshakes.count >= Self.strangerLimit { handshakes.makeRoom() }
         handshakes.accept(socket, source.context, allowsPlain: security.settings.unifiesPorts) { [self] outcome in
-            switch outcome {
-            case .open(let socket, let tls): admit(socket, peer, port, tls)
-            case .failed(let error): complain("refused a server", peer, error.description)
-            case .left: break
+            do throws(SecurityError) {
+                let admitted = try gatekeeper.admit(outcome, at: port.access, from: peer?.javaHost ?? "local")
+                if let admitted { admit(admitted.socket, peer, port, admitted.tls) }
+            } catch {
+                refuse(peer, at: port, error.description, inHandshake: true)
             }
         }
     }
 
     private func admit(_ socket: Socket, _ peer: SocketAddress?, _ port: PeerPort, _ tls: TLSEngine?) {
         guard let link = open(socket, peer, port, tls) else { return }
-        guard security.hasGate else { return tell(.accepted(link.id, port)) }
+        guard security.hasGate else { return announce(link, user: nil) }
         let settings = security.settings
         let demand = PeerGate.Demand(conversation(link), logins: security.logins, isRequired: settings.requiresLogin)
         link.stage = .atGate(PeerGate(port, demanding: settings.offersLogin ? demand : nil))
@@ -57,36 +59,51 @@ extension PeerNetwork {
         case .undecided: break
         case .refused(let reason):
             link.stage = .refused
-            complain("refused a server", link.connection.peerAddress, reason)
+            refuse(link.connection.peerAddress, at: link.port, reason)
             link.connection.finish(timeoutMilliseconds: 500)
         case .passed(let server, let bytes):
             let isCertified = link.tls.flatMap { tls in tls.peer.map { _ in tls.isPeer(at:) } }
             if let reason = security.admission.objection(to: server, among: members(), isCertified: isCertified) {
                 return judge(.refused(reason), link)
             }
-            if case .atGate(let gate) = link.stage, let flaw = gate.flaw {
-                complain("let in server \(server)", link.connection.peerAddress, flaw)
+            var user: String?
+            if case .atGate(let gate) = link.stage {
+                if let flaw = gate.flaw { complain("let in server \(server)", link.connection.peerAddress, flaw) }
+                user = gate.user
             }
             link.stage = .open
-            tell(.accepted(link.id, link.port))
+            announce(link, user: user)
             received(bytes.span, link)
         }
+    }
+
+    /// - Parameter user: as whom it has logged in.
+    private func announce(_ link: PeerLink, user: String?) {
+        let ids: [(Scheme, String?)] = [
+            (.ip, link.connection.peerAddress?.javaHost ?? "local"), (.x509, link.tls?.peer?.owner), (.sasl, user),
+        ]
+        let identities = ids.compactMap { scheme, id in id.map { Identity(scheme: scheme.rawValue, id: $0) } }
+        if identities.count > 1 { delegate?.peerAdmitted(identities, at: link.port.access) }
+        tell(.accepted(link.id, link.port))
     }
 
     // MARK: Dialling
 
     func secure(dialled found: PeerDial.Found, _ port: PeerPort, of server: ServerID) {
-        guard security.settings.dialsWithTLS, let source = security.tls else {
+        guard security.settings.dialsWithTLS, let source = security.diallingTLS else {
             return logIn(found, port, of: server, nil)
         }
         TLSHandshake.dial(
             on: loop, found.socket, host: found.host, port: Int(found.address.port), source.context,
             timeoutMilliseconds: connectTimeoutMilliseconds
         ) { [self] outcome in
-            switch outcome {
-            case .open(_, let tls?): logIn(found, port, of: server, tls)
-            case .failed(let error): tell(.dialFailed(port, server, reason: error.description))
-            case .open, .left: tell(.dialFailed(port, server, reason: "the connection was closed in the TLS handshake"))
+            do throws(SecurityError) {
+                guard let tls = try gatekeeper.admit(outcome, at: port.access, from: found.address.javaHost)?.tls else {
+                    throw SecurityError("the connection was closed in the TLS handshake")
+                }
+                logIn(found, port, of: server, tls)
+            } catch {
+                tell(.dialFailed(port, server, reason: error.description))
             }
         }
     }
@@ -141,6 +158,16 @@ extension PeerNetwork {
         loop.schedule(at: loop.now.advanced(byMilliseconds: Self.loginMilliseconds)) { [weak link] in
             if case .open = link?.stage { return }
             link?.connection.close()
+        }
+    }
+}
+
+extension PeerPort {
+    var access: AccessPort {
+        switch self {
+        case .election: .election
+        case .quorum: .quorum
+        case .observers: .observers
         }
     }
 }

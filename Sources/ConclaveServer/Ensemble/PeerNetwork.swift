@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveIdentity
 import ConclaveReplica
 import ConclaveSystem
 import ConclaveTLS
@@ -11,6 +12,9 @@ protocol PeerNetworkDelegate: AnyObject {
     func peerEvent(_ event: ReplicaEvent)
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort)
     func peerNote(_ level: EventLevel, _ message: String)
+    func peerRefused(_ refusal: AccessRefusal)
+    /// - Parameter identities: its address, and what it has proven.
+    func peerAdmitted(_ identities: [Identity], at port: AccessPort)
 }
 
 /// The connections between the servers of an ensemble: listening, dialling, sending.
@@ -23,11 +27,12 @@ final class PeerNetwork {
     private static let linkLimit = 2_000
 
     let loop: EventLoop
-    private weak let delegate: (any PeerNetworkDelegate)?
+    weak let delegate: (any PeerNetworkDelegate)?
     let connectTimeoutMilliseconds: Int64
     /// Whether the system probes connections that are idle.
     private let keepsAlive: Bool
-    let security: PeerSecurity
+    private(set) var security: PeerSecurity
+    let gatekeeper: Gatekeeper
     /// The servers that are listed at the moment.
     let members: () -> [EnsembleMember]
     let handshakes: TLSAcceptor
@@ -49,10 +54,12 @@ final class PeerNetwork {
 
     init(
         loop: EventLoop, connectTimeoutMilliseconds: Int64, keepsAlive: Bool = false, outputLimitBytes: Int = 64 << 20,
-        security: PeerSecurity = PeerSecurity(), members: @escaping () -> [EnsembleMember] = { [] },
+        security: PeerSecurity = PeerSecurity(), gatekeeper: Gatekeeper = Gatekeeper(),
+        members: @escaping () -> [EnsembleMember] = { [] },
         delegate: any PeerNetworkDelegate
     ) {
         self.security = security
+        self.gatekeeper = gatekeeper
         self.members = members
         handshakes = TLSAcceptor(loop: loop)
         self.outputLimitBytes = outputLimitBytes
@@ -97,6 +104,17 @@ final class PeerNetwork {
         listeners = []
         handshakes.close()
         for link in links.values { link.connection.finish(timeoutMilliseconds: 200) }
+    }
+
+    /// For new connections.
+    func replace(_ passwords: Passwords) { (security.logins, security.own) = (passwords.servers, passwords.own) }
+
+    func closeRevoked() {
+        for link in links.values where !link.connection.isClosed {
+            guard let error = gatekeeper.revocation(of: link.tls) else { continue }
+            refuse(link.connection.peerAddress, at: link.port, error.description)
+            link.connection.reset()
+        }
     }
 
     // MARK: Orders
@@ -241,6 +259,15 @@ final class PeerNetwork {
     }
 
     func tell(_ event: ReplicaEvent) { delegate?.peerEvent(event) }
+
+    func refuse(_ peer: SocketAddress?, at port: PeerPort, _ reason: String, inHandshake: Bool = false) {
+        guard !isClosed else { return }
+        var refusal = AccessRefusal(
+            at: port.access, address: peer?.javaHost ?? "local", peer: peer?.description, reason)
+        refusal.isOfHandshake = inHandshake
+        refusal.isRepetition = !complaints.occurred("refused \(port) \(peer?.host ?? "")", reason, now: loop.now)
+        delegate?.peerRefused(refusal)
+    }
 
     func complain(_ what: String, _ peer: SocketAddress?, _ reason: String) {
         guard !isClosed, complaints.occurred("\(what) \(peer?.host ?? "")", reason, now: loop.now),

@@ -16,6 +16,10 @@ extension ServerDriver: PeerNetworkDelegate {
 
     func peerNote(_ level: EventLevel, _ message: String) { note(level, message) }
 
+    func peerRefused(_ refusal: AccessRefusal) { refused(refusal) }
+
+    func peerAdmitted(_ identities: [Identity], at port: AccessPort) { replica.server.admitted(identities, at: port) }
+
     /// Writes a configuration where the next start finds it. Rare and short, so the loop waits for the disk.
     func store(_ next: EnsembleConfiguration, isInForce: Bool) {
         let isCurrent = isInForce || next.version == replica.configuration.version
@@ -26,8 +30,7 @@ extension ServerDriver: PeerNetworkDelegate {
         do throws(ZooKeeperError) {
             if isInForce {
                 guard !replica.isJoining else { return }
-                let listsPort = ensemble.myID.flatMap { next.member($0)?.clientPort } != nil
-                try files.activate(next, listsClientPort: listsPort)
+                try files.activate(next, clients: configuration.clientLines(after: ensemble.myID.flatMap(next.member)))
             } else {
                 try files.write(pending: next)
             }

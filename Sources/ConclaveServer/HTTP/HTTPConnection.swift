@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
@@ -16,6 +17,10 @@ final class HTTPConnection: ConnectionDelegate {
 
     let peer: SocketAddress?
     let tls: TLSEngine?
+    /// The id of its certificate, or why that does not count.
+    var identity: Result<String, SecurityError>?
+    /// Those that the audit log has last been told of.
+    var loggedIdentities: [Identity] = []
     /// Since when it has been the peer's turn; `nil` while it is the handler's.
     private(set) var idleSince: Instant?
     /// Called if the connection ends before the present request is answered in full.

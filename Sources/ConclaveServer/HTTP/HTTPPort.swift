@@ -7,23 +7,28 @@ import ConclaveTransport
 final class HTTPPort {
     /// Answers now or later, or throws.
     typealias Handler = (HTTPRequest, HTTPConnection) throws(HTTPError) -> Void
+    /// Decides what becomes of a handshake; `nil` if its socket is closed.
+    typealias Admission = (TLSHandshake.Outcome, SocketAddress?) -> Gatekeeper.Admitted?
 
     let loop: EventLoop
     let idleMilliseconds: Int64
     private let door: HTTPDoor
     private let origins: OriginRules
     private let handshakes: TLSAcceptor
+    private let admission: Admission
     private var handler: Handler?
     private var listeners: [Listener] = []
-    private var connections: [HTTPConnection] = []
+    private(set) var connections: [HTTPConnection] = []
 
     init(
-        _ door: HTTPDoor, loop: EventLoop, idleMilliseconds: Int, origins: OriginRules, handler: @escaping Handler
+        _ door: HTTPDoor, loop: EventLoop, idleMilliseconds: Int, origins: OriginRules, admission: @escaping Admission,
+        handler: @escaping Handler
     ) throws(SystemError) {
         self.door = door
         self.loop = loop
         self.idleMilliseconds = Int64(idleMilliseconds)
         self.origins = origins
+        self.admission = admission
         self.handler = handler
         handshakes = TLSAcceptor(loop: loop)
         for socket in door.sockets {
@@ -57,15 +62,18 @@ final class HTTPPort {
         guard connections.count + handshakes.count < HTTPLimits.connections.value || makeRoom() else {
             return socket.close()
         }
-        guard let tls = door.tls else { return serve(socket, peer, nil) }
+        guard let tls = door.tls else { return serve(Gatekeeper.Admitted(socket: socket, tls: nil), peer) }
         handshakes.accept(socket, tls.context, allowsPlain: door.allowsPlain) { [self] outcome in
-            if case .open(let socket, let engine) = outcome { serve(socket, peer, engine) }
+            if let admitted = admission(outcome, peer) { serve(admitted, peer) }
         }
     }
 
-    private func serve(_ socket: Socket, _ peer: SocketAddress?, _ tls: TLSEngine?) {
+    private func serve(_ admitted: Gatekeeper.Admitted, _ peer: SocketAddress?) {
         // It fails for a socket that the peer has reset already, and has closed it then.
-        guard let connection = try? HTTPConnection(socket, peer: peer, tls: tls, port: self) else { return }
+        guard let connection = try? HTTPConnection(admitted.socket, peer: peer, tls: admitted.tls, port: self) else {
+            return
+        }
+        connection.identity = admitted.identity
         connections.append(connection)
     }
 

@@ -46,10 +46,6 @@ extension Int32: JSONValue {}
 extension Int64: JSONValue {}
 extension Bool: JSONValue {}
 
-extension Double: JSONValue {
-    func write(into text: inout String, depth: Int) { text += AdminCommands.decimal(self) }
-}
-
 extension String: JSONValue {
     func write(into text: inout String, depth: Int) {
         text += "\""

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveIdentity
 import ConclaveReplica
 import ConclaveSystem
 import ConclaveTransport
@@ -36,7 +37,7 @@ final class Monitor {
             announce("metrics", door, "/metrics")
         }
         guard let door = doors.admin else { return }
-        let admin = try AdminPort(driver, door)
+        let admin = try AdminPort(driver)
         self.admin = admin
         try open(door, admin.handle)
         announce("admin commands", door, driver.configuration.http.commandPath)
@@ -47,6 +48,14 @@ final class Monitor {
         isClosed = true
         for port in ports { port.close() }
         admin?.close()
+    }
+
+    func closeRevoked() {
+        for connection in ports.flatMap(\.connections) where connection.isOpen {
+            guard let error = driver.security.gatekeeper.revocation(of: connection.tls) else { continue }
+            driver.refused(AccessRefusal(at: .admin, address: connection.peer?.javaHost ?? "local", error.description))
+            connection.close()
+        }
     }
 
     func heard(_ event: ServerEvent) {
@@ -102,7 +111,9 @@ final class Monitor {
         ports.append(
             try HTTPPort(
                 door, loop: driver.loop, idleMilliseconds: settings.idleMilliseconds,
-                origins: OriginRules(names: names), handler: handler))
+                origins: OriginRules(names: names),
+                admission: { [unowned driver] in driver.admit($0, at: .admin, from: $1?.javaHost ?? "local") },
+                handler: handler))
     }
 
     private func announce(_ what: String, _ door: HTTPDoor, _ path: String) {

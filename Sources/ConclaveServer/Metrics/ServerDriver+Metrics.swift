@@ -3,6 +3,7 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveReplica
 import ConclaveSystem
+import ConclaveTLS
 import ConclaveTransport
 import ConclaveTree
 
@@ -113,14 +114,16 @@ extension ServerDriver {
         var metrics = [
             Metric("auth_failed_count", .gauge(replica.server.statistics.authenticationFailures)),
             Metric("outstanding_tls_handshake", .gauge(handshakes.count)),
-            Metric("unsuccessful_handshake", .counter(failedHandshakes)),
+            Metric("unsuccessful_handshake", .counter(replica.server.metrics.failedHandshakes)),
             Metric("tls_handshake_exceeded", .counter(handshakes.evictions)),
         ]
-        for watch in certificates {
-            guard let end = watch.end else { continue }
-            var metric = Metric("conclave_\(watch.purpose)_certificate_end_seconds", .gauge(end.seconds))
-            metric.family = ("conclave_certificate_end_seconds", "{store=\"\(watch.purpose)\"}")
-            metrics.append(metric)
+        for kind in TLSDeadline.Kind.allCases {
+            for watch in securityWatch.certificates {
+                guard let end = watch.deadlines.first(where: { $0.kind == kind })?.end else { continue }
+                var metric = Metric("conclave_\(watch.store.name)_\(kind)_end_seconds", .gauge(end.seconds))
+                metric.family = ("conclave_\(kind)_end_seconds", "{store=\"\(watch.store.name)\"}")
+                metrics.append(metric)
+            }
         }
         if let audit { metrics.append(Metric("conclave_audit_lost_lines", .gauge(audit.lostLines))) }
         return metrics

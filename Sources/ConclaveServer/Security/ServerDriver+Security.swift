@@ -8,46 +8,57 @@ import ConclaveTransport
 
 /// Handshakes and logins of clients, certificates and the audit log.
 extension ServerDriver {
-    /// Words that tell sessions, paths, addresses or settings.
-    private static let tellingWords: Set<String> = ["dump", "cons", "stat", "wchc", "wchp", "envi", "conf"]
+    /// Words that tell sessions, paths, addresses or settings, or reset statistics.
+    private static let tellingWords: Set<String> = [
+        "dump", "cons", "stat", "wchc", "wchp", "envi", "conf", "srst", "crst",
+    ]
     /// How long the end of a server waits for the last lines of the audit log.
     private static let auditPatienceMilliseconds: Int64 = 5_000
 
-    func watchCertificates() {
-        let settings = configuration.security
-        let stores = [
-            ("client", security.clients, settings.clientKeys), ("quorum", security.peers.tls, settings.quorumKeys),
-        ]
-        for case (let purpose, let source?, let keys) in stores {
-            let watch = CertificateWatch(purpose, source, reloads: keys.reloads, log: log)
-            watch.run(on: loop, everyMilliseconds: Int64(settings.reloadMilliseconds))
-            certificates.append(watch)
+    func watchSecurity() {
+        securityWatch.start(security.passwordReload) { [unowned self] in
+            closeRevoked()
+        } newPasswords: { [unowned self] passwords in
+            replica.server.replace(logins: passwords.clients, at: moment)
+            peers?.replace(passwords)
         }
+    }
+
+    private func closeRevoked() {
+        for (id, link) in connections {
+            guard let error = security.gatekeeper.revocation(of: link.tls) else { continue }
+            replica.server.turnAway(id, error.description, at: moment)
+        }
+        peers?.closeRevoked()
+        monitor.closeRevoked()
     }
 
     /// The machine hears of a client only when its handshake is over.
     func shakeHands(_ socket: Socket, _ peer: SocketAddress?, _ address: String, allowsPlain: Bool) {
         guard let source = security.clients else { preconditionFailure("a port for TLS was opened without a key") }
         handshakes.accept(socket, source.context, allowsPlain: allowsPlain) { [self] outcome in
-            switch outcome {
-            case .open(let socket, let tls):
-                guard security.verifiesClientHosts, let tls, let shown = tls.peer, !tls.isPeer(at: address) else {
-                    return serve(socket, peer, address, tls: tls)
-                }
-                socket.close()
-                refuseHandshake(address, "its certificate is for \(shown.names) (ssl.clientHostnameVerification)")
-            case .failed(let error): refuseHandshake(address, error.description)
-            case .left: break
-            }
-            forget(address)
+            guard let admitted = admit(outcome, at: .client, from: address) else { return forget(address) }
+            serve(admitted.socket, peer, address, tls: admitted.tls, as: try? admitted.identity?.get())
         }
     }
 
-    private func refuseHandshake(_ address: String, _ reason: String) {
-        failedHandshakes += 1
-        if handshakeNotes.allows(now: loop.now) {
-            note(.warning, "refused \(address): \(reason)", .authenticationFailed)
+    /// What becomes of a handshake at a port for clients or at the admin port; `nil` if the socket is closed.
+    func admit(
+        _ outcome: TLSHandshake.Outcome, at port: AccessPort, from address: String
+    ) -> Gatekeeper.Admitted? {
+        do {
+            return try security.gatekeeper.admit(outcome, at: port, from: address)
+        } catch {
+            var refusal = AccessRefusal(at: port, address: address, error.description)
+            refusal.isOfHandshake = true
+            refused(refusal)
+            return nil
         }
+    }
+
+    func refused(_ refusal: AccessRefusal) {
+        replica.server.refused(refusal, at: moment)
+        comeBack()
     }
 
     /// Hands the tokens that clients have sent to the Kerberos library.

@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveKerberos
@@ -8,39 +9,48 @@ import ConclaveTree
 
 /// The keys and passwords of a server, read from the files that its configuration names.
 struct ServerSecurity: Sendable {
-    /// `nil` if no port for clients speaks TLS.
-    private(set) var clients: TLSSource?
-    /// Whether a client's certificate must be for its address.
-    private(set) var verifiesClientHosts = false
+    private(set) var gatekeeper = Gatekeeper()
+    let passwordReload: PasswordReload
     private(set) var kerberos: (service: KerberosService, worker: KerberosWorker)?
     private(set) var access = AccessOptions()
     private(set) var peers = PeerSecurity()
     private(set) var warnings: [String] = []
 
+    /// `nil` if no port for clients speaks TLS.
+    var clients: TLSSource? { gatekeeper.clients }
+
     /// Blocks.
     /// - Throws: `.badConfiguration` if any protection that is asked for cannot be given.
     init(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
+        passwordReload = PasswordReload(configuration)
         do {
-            let settings = configuration.security
-            let file = try settings.loginFile.map { path in
-                try read(path) { try LoginFile($0, environment: ProcessEnvironment.all) }
-            }
+            let (settings, passwords) = (configuration.security, try Passwords(configuration))
+            for path in Passwords.files(of: settings) { checkMode(of: path) }
+            (gatekeeper.identityName, gatekeeper.superSubject) = (settings.identityName, settings.superSubject)
             if settings.servesTLS {
-                clients = try load(settings.clientKeys)
-                verifiesClientHosts = try settings.clientKeys.verifiesDialler()
+                let keys = settings.clientKeys
+                gatekeeper.clients = try load("client", keys.settings(), reloads: keys.reloads)
+                gatekeeper.verifiesClientHosts = try keys.verifiesDialler()
             }
-            try loadLogins(settings, file)
+            try takeLogins(settings, passwords)
             setAccess(settings)
-            if let ensemble = configuration.ensemble { try loadPeers(ensemble, settings.quorumKeys, file) }
+            if let ensemble = configuration.ensemble { try loadPeers(ensemble, settings.quorumKeys, passwords) }
         } catch {
             throw ZooKeeperError(.badConfiguration, message: "\(error)")
         }
+    }
+
+    /// Takes the keys of the admin port, which a server can do without, and with that has all that it uses.
+    mutating func complete(admin: TLSSource?, _ settings: SecuritySettings) {
+        if let admin { add("admin", admin, reloads: settings.quorumKeys.reloads) }
+        warnings += gatekeeper.unusedLists
     }
 
     private mutating func setAccess(_ settings: SecuritySettings) {
         access.schemes += settings.schemes + (clients == nil ? [] : [.x509])
         access.requiredSchemes = settings.requiredSchemes
         access.superSubject = settings.superSubject
+        access.hasSecurePort = settings.securePort != nil
         access.superUsers = settings.superUsers
         access.keepsFailedClients = settings.keepsFailedClients
         access.secret = SystemRandom.bytes(32)
@@ -48,16 +58,17 @@ struct ServerSecurity: Sendable {
         access.audits = settings.audits
     }
 
-    private mutating func loadLogins(_ settings: SecuritySettings, _ file: LoginFile?) throws {
+    private mutating func takeLogins(_ settings: SecuritySettings, _ passwords: Passwords) throws {
         let section = settings.loginSection ?? "Server"
-        access.logins = file?.users(of: section) ?? []
-        if let path = settings.usersFile { access.logins += try read(path, LoginFile.users(inList:)) }
-        if let password = settings.superPassword { access.logins.append(Login(user: "super", password: password)) }
-        if let keys = file?.kerberos(of: section) { try loadKerberos(keys, settings) }
-        guard access.logins.isEmpty, kerberos == nil else { return access.schemes.append(.sasl) }
+        access.logins = passwords.clients
+        warnings += passwords.warnings
+        if let keys = passwords.kerberos { try loadKerberos(keys, settings) }
+        // A file of users may get some later.
+        if !access.logins.isEmpty || kerberos != nil || settings.usersFile != nil { access.schemes.append(.sasl) }
+        guard access.logins.isEmpty, kerberos == nil else { return }
         let reason = "neither conclave.users nor the section \(section) of conclave.loginFile names a user"
         if settings.requiredSchemes.contains(.sasl) { throw SecurityError("SASL is demanded, but \(reason)") }
-        if file?.has(section) == true || settings.schemes.contains(.sasl) || !settings.superUsers.isEmpty {
+        if passwords.hasSection || settings.schemes.contains(.sasl) || !settings.superUsers.isEmpty {
             warnings.append("nobody gets in by SASL: \(reason)")
         }
     }
@@ -74,44 +85,38 @@ struct ServerSecurity: Sendable {
         if let keytab = keys.keytab { checkMode(of: keytab) }
         kerberos = (try KerberosService(keys, names), KerberosWorker(limit: Limits.kerberosLogins.value))
         access.acceptsKerberos = true
+        if let problem = KerberosService.replayCacheProblem(in: ProcessEnvironment.all) { warnings.append(problem) }
     }
 
-    private mutating func loadPeers(_ ensemble: EnsembleSettings, _ keys: TLSKeys, _ file: LoginFile?) throws {
+    private mutating func loadPeers(_ ensemble: EnsembleSettings, _ keys: TLSKeys, _ passwords: Passwords) throws {
         let settings = ensemble.security
         peers.settings = settings
         if settings.servesTLS {
-            peers.tls = try load(keys)
+            let (accepting, dialling) = try keys.settings(ofServerAt: ensemble.me?.addresses.map(\.host) ?? [])
+            peers.tls = try load("quorum", accepting, reloads: keys.reloads)
+            peers.diallingTLS = try dialling.map { try load("dialling", $0, reloads: keys.reloads) } ?? peers.tls
             peers.admission.checksCertificate = try keys.verifiesDialler()
         }
         peers.admission.refusesUnlisted = settings.refusesUnlisted ?? (peers.isClosed && !ensemble.reconfigEnabled)
-        guard settings.offersLogin else { return }
-        let (server, learner) = (settings.serverSection ?? "QuorumServer", settings.learnerSection ?? "QuorumLearner")
-        peers.secret = SystemRandom.bytes(32)
-        peers.logins = file?.users(of: server) ?? []
-        guard !peers.logins.isEmpty else {
-            throw KeyProblem(
-                "quorum.auth.enableSasl",
-                "SASL between servers is DIGEST-MD5, and needs user_NAME in the section \(server) of conclave.loginFile"
-            )
-        }
-        guard settings.logsIn else { return }
-        peers.own = file?.login(of: learner)
-        guard peers.own != nil else {
-            throw KeyProblem(
-                "quorum.auth.learnerRequireSasl",
-                "SASL needs username and password in the section \(learner) of conclave.loginFile")
-        }
+        if settings.offersLogin { peers.secret = SystemRandom.bytes(32) }
+        (peers.logins, peers.own) = (passwords.servers, passwords.own)
     }
 
-    private mutating func load(_ keys: TLSKeys) throws -> TLSSource {
-        for case let path? in [keys.keyStore.location, keys.keyStore.passwordPath] { checkMode(of: path) }
-        return try TLSSource(keys.settings())
+    private mutating func load(_ name: String, _ settings: TLSSettings, reloads: Bool) throws -> TLSSource {
+        let source = try TLSSource(settings)
+        add(name, source, reloads: reloads)
+        return source
     }
 
-    private mutating func read<Content>(_ path: String, _ parse: (String) throws -> Content) throws -> Content {
-        checkMode(of: path)
-        let text = Properties.text(of: try StoreFile.read(path))
-        do { return try parse(text) } catch { throw SecurityError("\(path): \(error)") }
+    private mutating func add(_ name: String, _ source: TLSSource, reloads: Bool) {
+        let context = source.context
+        gatekeeper.stores.append(Gatekeeper.Store(name: name, source: source, reloads: reloads))
+        for case let path? in [context.settings.keyStore?.path, context.settings.keyStore?.passwordPath] {
+            checkMode(of: path)
+        }
+        // What has expired is an error in the log, every day.
+        for flaw in TLSFlaw.all(in: context, at: CalendarTime(SystemClock.wallTime()))
+        where flaw.kind != .expired && !warnings.contains(flaw.description) { warnings.append(flaw.description) }
     }
 
     private mutating func checkMode(of path: String) {
@@ -143,6 +148,8 @@ extension ServerSecurity {
 struct PeerSecurity: Sendable {
     var settings = PeerSecuritySettings()
     var tls: TLSSource?
+    /// The same, unless dialling has a key of its own.
+    var diallingTLS: TLSSource?
     var admission = PeerAdmission()
     /// Who may log in here, and as whom this server does elsewhere.
     var logins: [Login] = []

@@ -27,7 +27,7 @@ struct OpenedData {
     ) throws(ZooKeeperError) -> OpenedData {
         let start = SystemClock.now()
         // The log goes on while there is room for a transaction, though not for the next step.
-        var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary)
+        var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, closesFolders: true)
         var locks: [DirectoryLock] = []
         do {
             for directory in Set([configuration.dataDirectory, configuration.logDirectory]).sorted() {
@@ -70,6 +70,7 @@ struct OpenedData {
             }
             try refuse(loader.problems)
             var warnings = found.recovered.warnings + loader.problems.map(\.description)
+            warnings += Set([configuration.dataDirectory, configuration.logDirectory]).sorted().compactMap(exposure)
             warnings += loader.digestMismatches.map {
                 "replaying \($0.zxid): digest mismatch: found \($0.found), the log says \($0.expected)"
             }
@@ -81,6 +82,18 @@ struct OpenedData {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)
         }
+    }
+
+    /// A warning if other users can read snapshots or logs.
+    private static func exposure(of directory: String) -> String? {
+        var disk = FileDisk()
+        let folder = directory + "/" + FileName.versionDirectory
+        // The recovery has listed it a moment ago.
+        guard disk.isOpenToOthers(folder), let names = try? disk.list(folder),
+            names.isEmpty || names.contains(where: { PrivateFile.stamp(folder + "/" + $0)?.isPublic == true })
+        else { return nil }
+        return
+            "every user of this machine may read the data in \(directory), whatever the ACLs say; chmod o-rx ends that"
     }
 
     /// Whether a list is the result of a reconfiguration. Its version does not tell: that stays when a person edits the file.

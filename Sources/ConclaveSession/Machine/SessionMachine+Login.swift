@@ -31,8 +31,9 @@ extension SessionMachine {
         case .sendLast(let token):
             login?.isProven = true
             sendToken(token)
+        case .failed(let reason) where !wasEstablished: failLogin(reason)
         // A session outlives a moment in which no ticket is to be had.
-        case .failed(let reason): if wasEstablished { breakHandshake(reason, now: now) } else { failLogin(reason) }
+        case .failed(let reason), .outage(let reason): breakHandshake(reason, now: now)
         case .busy, .accepted: breakHandshake("Kerberos does not answer", now: now)
         }
     }

@@ -34,7 +34,12 @@ extension SessionMachine {
             return true
         } catch {
             if case .tooLong(let length) = error, !isShakingHands { return passOver(Int(length), now: now) }
-            broken("the server sent an invalid frame length: \(error)", now: now)
+            // Where a length belongs, an alert of TLS has its type and its version.
+            if case .tooLong(let length) = error, length >> 16 == 0x1503 {
+                broken("the server speaks TLS on this port (options.tls, --tls-ca)", now: now)
+            } else {
+                broken("the server sent an invalid frame length: \(error)", now: now)
+            }
             return false
         }
     }

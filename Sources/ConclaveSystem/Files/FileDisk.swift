@@ -23,10 +23,13 @@ package struct FileDisk: Disk, Sendable {
     /// Nobody reads the files after a restart of the machine. On Darwin a sync then leaves the drive's cache alone, which is much
     /// faster; elsewhere it changes nothing.
     package let isTemporary: Bool
+    /// Only their owner gets into the folders that it is asked to make. Missing ones above them are open as usual.
+    package let closesFolders: Bool
 
-    package init(reservesOnlyWithRoom: Bool = false, isTemporary: Bool = false) {
+    package init(reservesOnlyWithRoom: Bool = false, isTemporary: Bool = false, closesFolders: Bool = false) {
         self.reservesOnlyWithRoom = reservesOnlyWithRoom
         self.isTemporary = isTemporary
+        self.closesFolders = closesFolders
     }
 
     // MARK: Folders
@@ -54,7 +57,11 @@ package struct FileDisk: Disk, Sendable {
 
     /// mkdir(2), from the top down
     package mutating func createDirectory(_ directory: String) throws(DiskError) {
-        if mkdir(directory, 0o755) == 0 { return }
+        try createDirectory(directory, mode: closesFolders ? 0o700 : 0o755)
+    }
+
+    private func createDirectory(_ directory: String, mode: mode_t) throws(DiskError) {
+        if mkdir(directory, mode) == 0 { return }
         switch errno {
         case EEXIST:
             guard try Self.isDirectory(directory) else {
@@ -64,8 +71,8 @@ package struct FileDisk: Disk, Sendable {
             guard let slash = directory.dropLast(while: "/").lastIndex(of: "/"), slash != directory.startIndex else {
                 throw Self.error("mkdir", directory, ENOENT)
             }
-            try createDirectory(String(directory[..<slash]))
-            guard mkdir(directory, 0o755) == 0 || errno == EEXIST else { throw Self.error("mkdir", directory) }
+            try createDirectory(String(directory[..<slash]), mode: 0o755)
+            guard mkdir(directory, mode) == 0 || errno == EEXIST else { throw Self.error("mkdir", directory) }
         case let number: throw Self.error("mkdir", directory, number)
         }
     }

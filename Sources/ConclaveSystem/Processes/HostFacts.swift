@@ -40,6 +40,17 @@ package struct HostFacts: Sendable {
         getenv(name).map { String(cString: $0) }
     }
 
+    /// The name and the home of the user that the process runs as: getpwuid_r(3). It may ask a directory service.
+    package static func account() -> (name: String, home: String)? {
+        var (entry, found) = (passwd(), UnsafeMutablePointer<passwd>?.none)
+        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16_384) { room in
+            guard let start = room.baseAddress, getpwuid_r(getuid(), &entry, start, room.count, &found) == 0,
+                found != nil
+            else { return nil }
+            return (String(cString: entry.pw_name), String(cString: entry.pw_dir))
+        }
+    }
+
     private static func currentDirectory() -> String {
         guard let buffer = getcwd(nil, 0) else { return "" }
         defer { free(buffer) }

@@ -29,6 +29,7 @@ dns_lookup_realm = false
 rdns = false
 qualify_shortname = ""
 udp_preference_limit = 1
+clockskew = 2
 [realms]
 {self.name} = {{
 kdc = 127.0.0.1:{port}
@@ -48,13 +49,21 @@ db_module_dir = {libraries}/krb5/plugins/kdb
         for keytab, principal in self.principals.items():
             run("kadmin.local", "addprinc", "-randkey", principal)
             run("kadmin.local", "ktadd", "-k", self.keytab(keytab), principal)
-        spawn(["krb5kdc", "-n"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.port = port
+        self.start()
+        return self
+
+    def start(self):
+        self.process = spawn(["krb5kdc", "-n"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
         def listens():
             with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", port)) == 0
+                return probe.connect_ex(("127.0.0.1", self.port)) == 0
         wait_until(listens, "the key distribution centre listens")
-        return self
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
 
     def __exit__(self, *_):
         os.environ.clear()
@@ -94,5 +103,33 @@ def check():
                         expect_equal(open_session(server.port).call(SASL, buffer_(token)).error, -124, "a bad token")
 
 
+def check_outage():
+    with Realm("CONCLAVE.TEST", {"server": "zookeeper/localhost", "job": "job"}) as realm:
+        run("kadmin.local", "modprinc", "-maxlife", "4s", "job")
+        with use_login_file(Conclave(settings={"tickTime": "200"}), realm.login_file("Server", "server")) as server:
+            login = ["--auth", "kerberos:zookeeper:" + realm.keytab("job")]
+            found = shell(server.port, "--auth", "kerberos:zookeeper:/none", "whoami", host="localhost", status=1)
+            expect("keytab /none: No such file" in found, found)
+            member = spawn([conclave_tool(), "members", "join", "/group", "a", "--server", f"localhost:{server.port}",
+                            "--session-timeout", "2s", *login], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+            def is_member():
+                expect(member.poll() is None, f"the member has ended with status {member.returncode}")
+                return "Ephemerals (1)" in word(server.port, "dump")
+            wait_until(is_member, "it joins", PATIENCE)
+            realm.stop()
+            found = run(conclave_tool(), "shell", "--server", f"localhost:{server.port}", "--connect-timeout", "7s", *login,
+                        "whoami", status=1)
+            expect("Cannot contact any KDC" in found and "AuthFailed" not in found, found)
+            # Its ticket has ended by now, and it needs one to come back.
+            server.stop()
+            server.start()
+            wait_until(lambda: not is_member(), "its session expires", PATIENCE)
+            realm.start()
+            wait_until(is_member, "it joins again", 2 * PATIENCE)
+            member.kill()
+
+
 CHECKS = []
-LONG_CHECKS = [("kerberos", "our client and Apache's log in by Kerberos at both servers, as the same users", check)]
+LONG_CHECKS = [("kerberos", "our client and Apache's log in by Kerberos at both servers, as the same users", check),
+               ("kerberos-outage", "a member whose ticket and session end while the KDC is away joins again", check_outage)]

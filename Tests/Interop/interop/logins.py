@@ -49,8 +49,8 @@ def audited(server):
     session.close_session()
     wait_said(server, "SessionCloseOrExpire\tznode=/e\tresult=success")
     lines = re.findall(r"user=(\S+)\t(.*result=\w+)", server.log_tail(1 << 20))
-    # Apache's server keeps identities in a set.
-    return [(sorted(users.split(",")), rest) for users, rest in lines]
+    # Apache's server keeps identities in a set, and writes no logins.
+    return [(sorted(users.split(",")), rest) for users, rest in lines if "operation=login" not in rest]
 
 
 def check_audit():

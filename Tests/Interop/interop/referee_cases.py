@@ -10,6 +10,8 @@ BLAME = r"password does not open|needs a password|wrong password|password is wro
 #: Classes of differences that are counted and are no failure.
 UNMARKED = "intended: a PKCS12 trust store without key and marked entry counts, with a warning"
 NAMESAKES = "intended: both authorities of one name in a PEM trust store count"
+AS_MEANT = "intended: what an editor or `cat` has done to a file is read as it was meant"
+BY_NAME = "intended: a certificate without a subject is known by an alternative name, not by an empty id"
 ONLY_APACHE = "only Apache admits, and Conclave names the cause"
 TOLERANT = "Apache cannot use the file; Conclave starts, and admits only whom it names"
 
@@ -44,7 +46,7 @@ class Case:
     cause: str = ""
     #: Whether the configuration or a visitor has a wrong password, so that the log may say so.
     is_password_wrong: bool = False
-    #: `UNMARKED` or `NAMESAKES`.
+    #: `UNMARKED`, `NAMESAKES` or `AS_MEANT`.
     intended: str = ""
     #: Whether a server of Apache's with a JVM of its own confirms the referee.
     is_confirmed: bool = False
@@ -75,13 +77,19 @@ def verdict(case, is_usable, theirs, ours, log):
         wrong.append("no warning that nothing is marked as trusted")
     for visitor, their, our in zip(case.visitors, theirs, ours):
         if their.chain and our.chain and their.chain != our.chain:
-            wrong.append(f"sends the chain {our.chain}, Apache {their.chain}")
+            # Apache's reader drops a certificate that shares a line with the one before.
+            if case.intended == AS_MEANT and set(their.chain) < set(our.chain):
+                classes.add(AS_MEANT)
+            else:
+                wrong.append(f"sends the chain {our.chain}, Apache {their.chain}")
         if our.identities == their.identities:
             continue
         if our.identities is None:
             classes.add(ONLY_APACHE)
             if not says(visitor.cause) and not says(case.cause):
                 wrong.append(f"refuses {visitor.name}, whom Apache admits, and does not name the cause")
+        elif their.identities is not None and visitor.name.startswith("no-subject") and "URI:" in str(our.identities):
+            classes.add(BY_NAME)
         elif their.identities is not None:
             wrong.append(f"takes {visitor.name} for {our.identities}, Apache for {their.identities}")
         elif not visitor.is_named or is_usable and not case.intended:

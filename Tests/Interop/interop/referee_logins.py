@@ -13,7 +13,7 @@ import unicodedata
 from .harness import temporary_folder
 from .jute import SASL, Closed, Connection, Reader, buffer_
 from .keys import DIGEST_MODULE, PATIENCE
-from .referee_cases import Answer, Case, Visitor
+from .referee_cases import AS_MEANT, Answer, Case, Visitor
 from .referee_certificates import identities_of
 
 #: Pieces of a password: as written between quotes, and as meant.
@@ -66,7 +66,7 @@ FORMS = [
     ("commas", 'Server { MODULE user_ann="x", user_bob="SECRET"; };', r"line \d"),
     ("byte order mark", '\ufeffServer { MODULE user_bob="SECRET"; };', r"line 1|Server"),
     ("byte order mark before another section", '\ufeffClient { };\nServer { MODULE user_bob="SECRET"; };', r"line 1"),
-    ("no-break space", 'Server { MODULE\n\u00a0user_eve="OTHER" user_bob="SECRET"; };', r"line \d"),
+    ("no-break space", 'Server { MODULE\n\u00a0user_ann="x" user_bob="SECRET"; };', r"line \d"),
     ("CRLF", 'Server {\r\n  MODULE // a\r\n  user_bob="SECRET";\r\n};\r\n', ""),
     ("CR", 'Server {\r  MODULE // user_eve="OTHER"\r  user_bob="SECRET";\r};\r', ""),
     ("unused variable", 'Client { MODULE password="${nowhere}"; };\nServer { MODULE user_bob="SECRET"; };', "variable"),
@@ -136,7 +136,8 @@ def forms(make):
     for name, text, cause in FORMS:
         secret, other = make.word(), make.word()
         yield make.case(name, text.replace("SECRET", secret).replace("OTHER", other), [("bob", secret), ("ann", "x")],
-                        [("eve", other), ("bob", other)], cause=cause)
+                        [("eve", other), ("bob", other)], cause=cause,
+                        intended=AS_MEANT if name in ("byte order mark", "no-break space") else "")
 
 
 def passwords(make):
@@ -151,7 +152,8 @@ def passwords(make):
     yield make.password("empty password", "", "", cause="empty")
     yield make.password("backslash at the end of a line", "a\\\nb", "a\nb", ["ab"], cause=r"line \d")
     yield make.password("mail address", "secret", "secret", user="bob@example.org")
-    yield make.password("Latin-1", "päss", "päss", ["p\ufffdss"], encoding="latin-1", cause="UTF-8")
+    yield make.password("Latin-1", "päss", "päss", ["p\ufffdss"], encoding="latin-1", cause="UTF-8",
+                        intended=AS_MEANT)
 
 
 def variables(make, folder):

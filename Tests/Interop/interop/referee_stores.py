@@ -10,7 +10,7 @@ import typing
 
 from .harness import expect_equal, temporary_folder
 from .keys import run
-from .referee_cases import BLAME, NAMESAKES, UNMARKED, Case
+from .referee_cases import AS_MEANT, BLAME, NAMESAKES, UNMARKED, Case
 from .referee_certificates import ALGORITHMS, BYSTANDERS, FLAWED, Company
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
@@ -197,8 +197,10 @@ def namesakes(make):
 
 def layouts(make):
     for layout in LAYOUTS:
-        yield make.case("layout", make.pem([make.server()], layout=layout), cause="indent" if layout == "indented" else "")
-        yield make.case("layout", trust=make.pem(trusted=["public-root", "root"], layout=layout), clients=["customer"])
+        intended = AS_MEANT if "joined" in layout else ""
+        yield make.case("layout", make.pem([make.server()], layout=layout), intended=intended)
+        yield make.case("layout", trust=make.pem(trusted=["public-root", "root"], layout=layout), clients=["customer"],
+                        intended=intended)
 
 
 def encryptions(make):

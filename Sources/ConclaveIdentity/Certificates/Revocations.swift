@@ -1,0 +1,103 @@
+/// A verified certificate with its issuers.
+package struct CertificatePath: Equatable, Sendable {
+    /// The peer's own first, then each one's issuer. It goes on above the anchor as far as the trust store does.
+    package let certificates: [Certificate]
+    /// The index of the first one that is trusted for itself.
+    package let anchorIndex: Int
+
+    package init(_ certificates: [Certificate], anchorIndex: Int) {
+        self.certificates = certificates
+        self.anchorIndex = anchorIndex
+    }
+}
+
+/// Why a certificate does not get in.
+package struct CertificateRefusal: Error, Equatable, Sendable {
+    package enum Reason: Equatable, Sendable {
+        /// No CA of a trust store has signed it.
+        case foreign(store: String)
+        case notYetValid
+        case expired
+        case wrongHost
+        case wrongUse(Certificate.Use)
+        case revoked
+        case noList
+        case listExpired(CalendarTime)
+        /// In the words of the TLS library.
+        case other(String)
+    }
+
+    package let reason: Reason
+    /// The peer's certificate, or one of its issuers.
+    package let culprit: Certificate
+
+    package init(_ reason: Reason, _ culprit: Certificate) {
+        self.reason = reason
+        self.culprit = culprit
+    }
+
+    /// The rest of a sentence that begins with the peer's certificate.
+    package func predicate(of leaf: Certificate) -> String {
+        let which = culprit == leaf ? "" : "has a CA (\(culprit.owner)) that "
+        return switch reason {
+        case .foreign(let store): "is not signed by a CA in \(store); its issuer is \(leaf.issuer.name)"
+        case .notYetValid: "\(which)is not valid before \(culprit.start)"
+        case .expired: "\(which)expired on \(culprit.end)"
+        case .wrongHost: "is for \(leaf.names)"
+        case .wrongUse(let use): "\(which)is not for use as a \(use): its key usage or extended key usage forbids that"
+        case .revoked: "\(which)is refused: certificate revoked"
+        case .noList: "cannot be checked: the trust store has no CRL of \(culprit.issuer.name) that covers it"
+        case .listExpired(let end): "cannot be checked: the CRL of \(culprit.issuer.name) expired on \(end)"
+        case .other(let text): "\(which)is refused: \(text)"
+        }
+    }
+}
+
+/// The revocation lists of a trust store. A certificate is revoked if any list of its issuer names it, however old the list is.
+package struct Revocations: Sendable {
+    /// By the comparable names of their issuers.
+    private let lists: [String: [RevocationList]]
+
+    package init(_ lists: [RevocationList]) { self.lists = Dictionary(grouping: lists, by: \.issuer.comparableName) }
+
+    /// The list that ends first, of those that no later one replaces.
+    package var firstToEnd: RevocationList? { current.min { $0.end ?? $0.start < $1.end ?? $1.start } }
+
+    /// Those that have ended and that no later one replaces, by the names of their issuers.
+    package func expired(at now: CalendarTime) -> [RevocationList] {
+        current.filter { $0.end ?? now < now }.sorted { $0.issuer.name < $1.issuer.name }
+    }
+
+    package func hasList(of authority: Certificate) -> Bool {
+        lists[authority.asIssuer.comparableName]?.contains { $0.issuer.mayBe(authority.asIssuer) } ?? false
+    }
+
+    /// Only what a list says for certain.
+    package func revocation(in path: CertificatePath) -> CertificateRefusal? {
+        path.certificates.first { certificate in
+            lists[certificate.issuer.comparableName, default: []].contains { $0.revocationTime(of: certificate) != nil }
+        }.map { CertificateRefusal(.revoked, $0) }
+    }
+
+    /// Also refuses what cannot be checked. Each certificate below the anchor needs a list, as in Java. The others are checked
+    /// if there is one.
+    package func objection(to path: CertificatePath, at now: CalendarTime) -> CertificateRefusal? {
+        if let revocation = revocation(in: path) { return revocation }
+        for (index, certificate) in path.certificates.enumerated() {
+            let covering = lists[certificate.issuer.comparableName, default: []].filter { $0.covers(certificate) }
+            guard let end = covering.map({ $0.end ?? now }).max() else {
+                if index < path.anchorIndex { return CertificateRefusal(.noList, certificate) }
+                continue
+            }
+            if end < now { return CertificateRefusal(.listExpired(end), certificate) }
+        }
+        return nil
+    }
+
+    /// The last of each series, if that ever ends.
+    private var current: [RevocationList] {
+        Dictionary(grouping: lists.values.joined(), by: \.series).values.compactMap { series in
+            series.contains { $0.end == nil } ? nil : series.max { $0.end ?? $0.start < $1.end ?? $1.start }
+        }
+    }
+}

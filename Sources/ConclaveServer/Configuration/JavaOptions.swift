@@ -1,0 +1,106 @@
+import ConclaveCore
+
+/// The options `-DNAME=VALUE` that Apache's scripts would hand to Java.
+package struct JavaOptions: Sendable {
+    private struct Option {
+        let variable: String
+        let name: String
+        let value: String
+    }
+
+    /// In the order of the scripts: of two with one name the later counts.
+    private static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS"]
+    private static let loginFile = "java.security.auth.login.config"
+    /// Java's own settings of TLS and Kerberos.
+    private static let ofJava = [
+        "javax.net.ssl.", "jdk.tls.", "jdk.certpath.", "com.sun.net.ssl.", "com.sun.security.", "java.security.krb5.",
+        "java.security.properties", "ocsp.",
+    ]
+    /// They have lines beyond those of any file.
+    private static let firstLine = 2 * ConfigurationFiles.sizeLimit
+
+    private var options: [Option] = []
+
+    package init(environment: [String: String] = [:]) {
+        for variable in Self.variables {
+            for word in environment[variable, default: ""].split(whereSeparator: \.isWhitespace) {
+                // The scripts leave quotes in. Whoever has written them means the option all the same.
+                let word = word.drop { $0 == "\"" || $0 == "'" }
+                guard word.hasPrefix("-D") else { continue }
+                let name = word.dropFirst(2).prefix { $0 != "=" }
+                options.removeAll { $0.name == name }
+                options.append(
+                    Option(variable: variable, name: String(name), value: String(word[name.endIndex...].dropFirst())))
+            }
+        }
+    }
+
+    /// Adds the options to what a parser has read of a file. Each one for ZooKeeper takes effect, or is named in a warning.
+    ///
+    /// A file that can be used without them stays usable: the options that it cannot go with are left out.
+    func apply(to parser: inout ConfigurationParser) {
+        parser.configuration.security.javaProperties = Dictionary(options.map { ($0.name, $0.value) }) { $1 }
+        var entries: [Properties.Entry] = []
+        for (index, option) in options.enumerated() {
+            let line = Self.firstLine + index
+            parser.reader.origins[line] = option.variable
+            if option.name == Self.loginFile, parser.configuration.security.loginFile == nil {
+                // A second = tells Java to read no other login files.
+                parser.configuration.security.loginFile = String(option.value.drop { $0 == "=" })
+            } else if let reason = obstacle(to: option, parser) {
+                parser.reader.warn(line, "-D\(option.name) has no effect: \(reason)")
+            } else if Self.isZooKeepers(option.name) {
+                entries.append(Properties.Entry(key: option.name, value: option.value, line: line))
+            }
+        }
+        var (taken, problems) = (parser, [Int: String]())
+        func problem(with some: [Properties.Entry]) -> String? {
+            taken = parser
+            do {
+                for entry in some { try taken.take(entry) }
+                var trial = taken
+                _ = try trial.finish()
+                return nil
+            } catch {
+                return error.message
+            }
+        }
+        guard !entries.isEmpty, problem(with: entries) != nil else { return parser = taken }
+        // Then the file has the mistake, which is the more useful one to tell.
+        guard problem(with: []) == nil else { return }
+        var fitting: [Properties.Entry] = []
+        // Some need others, which may stand behind them.
+        for _ in 0..<3 {
+            for entry in entries where !fitting.contains(entry) {
+                problems[entry.line] = problem(with: fitting + [entry])
+                if problems[entry.line] == nil { fitting.append(entry) }
+            }
+        }
+        _ = problem(with: fitting)
+        for entry in entries {
+            guard let message = problems[entry.line] else { continue }
+            let reason = message.trimmingPrefix("\(parser.reader.origins[entry.line] ?? ""): ")
+            let consequence = ConfigurationKey.consequence(without: entry.key)
+            taken.reader.warn(entry.line, "-D\(entry.key) has no effect: \(reason)\(consequence)")
+        }
+        parser = taken
+    }
+
+    private static func isZooKeepers(_ name: String) -> Bool {
+        name.hasPrefix(ConfigurationKey.prefix) || name.hasPrefix("jute.") || name == "readonlymode.enabled"
+            || name.hasPrefix("znode.container.")
+    }
+
+    private func obstacle(to option: Option, _ parser: ConfigurationParser) -> String? {
+        if option.name == Self.loginFile { return "conclave.loginFile counts" }
+        if Self.ofJava.contains(where: option.name.hasPrefix) {
+            return "there is no Java; TLS goes by the keys ssl.…, and Kerberos by KRB5_CONFIG"
+        }
+        guard Self.isZooKeepers(option.name) else { return nil }
+        let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
+        if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
+        // An unknown one is named when it is taken.
+        guard ConfigurationKey.find(option.name)?.reading == .file else { return nil }
+        return "\(name) counts only in the file\(ConfigurationKey.consequence(without: name))"
+    }
+}

@@ -1,0 +1,105 @@
+import ConclaveCore
+import ConclaveIdentity
+import ConclaveSystem
+import ConclaveTLS
+import ConclaveTransport
+
+/// Has stores and passwords read again when their files change, and tells what there is to say of them. Lives on its loop.
+final class SecurityWatch {
+    /// Between two looks at a file that has just changed.
+    private static let settlingMilliseconds: Int64 = 300
+
+    private(set) var certificates: [CertificateWatch]
+    private let gatekeeper: Gatekeeper
+    private let loop: EventLoop
+    private let intervalMilliseconds: Int64
+    private let log: ServerLog
+    private var unusedLists: [String]
+    /// `nil` when the watch has ended.
+    private var handlers: (newLists: () -> Void, newPasswords: (Passwords) -> Void)?
+
+    init(_ gatekeeper: Gatekeeper, on loop: EventLoop, everyMilliseconds interval: Int64, log: ServerLog) {
+        self.gatekeeper = gatekeeper
+        self.loop = loop
+        self.log = log
+        intervalMilliseconds = interval
+        (certificates, unusedLists) = (gatekeeper.stores.map(CertificateWatch.init), gatekeeper.unusedLists)
+    }
+
+    func start(_ passwords: PasswordReload, newLists: @escaping () -> Void, newPasswords: @escaping (Passwords) -> Void)
+    {
+        handlers = (newLists, newPasswords)
+        if !certificates.isEmpty { watchCertificates() }
+        if passwords.hasFiles { watch(passwords, after: intervalMilliseconds) }
+    }
+
+    func stop() { handlers = nil }
+
+    private func later(_ milliseconds: Int64, _ body: @escaping (SecurityWatch) -> Void) {
+        loop.schedule(at: loop.now.advanced(byMilliseconds: milliseconds)) { [weak self] in
+            if let self, handlers != nil { body(self) }
+        }
+    }
+
+    // MARK: Certificates
+
+    private func watchCertificates() {
+        let now = CalendarTime(SystemClock.wallTime())
+        var told: Set<String> = []
+        for index in certificates.indices {
+            // One file often serves several ports.
+            for event in certificates[index].warnings(at: now) where told.insert(event.message).inserted {
+                log.record(event)
+            }
+        }
+        later(intervalMilliseconds) { watch in
+            let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
+            for (index, certificate) in watch.certificates.enumerated() where certificate.store.reloads {
+                certificate.store.source.refreshAside { change in
+                    if change != .none { loop.submit { confined.withValue { $0.changed(index, change) } } }
+                }
+            }
+            watch.watchCertificates()
+        }
+    }
+
+    private func changed(_ index: Int, _ change: TLSSource.Change) {
+        guard let handlers else { return }
+        if change.isReloaded { handlers.newLists() }
+        for event in certificates[index].events(of: change) { log.record(event) }
+        let before = exchange(&unusedLists, with: gatekeeper.unusedLists)
+        for warning in unusedLists where !before.contains(warning) { log.record(ServerEvent(.warning, warning)) }
+    }
+
+    // MARK: Passwords
+
+    private func watch(_ passwords: PasswordReload, after milliseconds: Int64) {
+        later(milliseconds) { watch in
+            let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
+            do {
+                // A disk may stand still.
+                _ = try ThreadHandle(name: "conclave-users") {
+                    var passwords = passwords
+                    let change = passwords.look()
+                    loop.submit { [passwords] in confined.withValue { $0.changed(passwords, change) } }
+                }
+            } catch {
+                watch.changed(passwords, .failed("\(error)"))
+            }
+        }
+    }
+
+    private func changed(_ passwords: PasswordReload, _ change: PasswordReload.Change) {
+        guard let handlers else { return }
+        switch change {
+        case .none: break
+        case .unsettled: return watch(passwords, after: Self.settlingMilliseconds)
+        case .failed(let reason): log.record(ServerEvent(.warning, "logins go on with the old users: \(reason)"))
+        case .reloaded(let new):
+            handlers.newPasswords(new)
+            for warning in new.warnings { log.record(ServerEvent(.warning, warning)) }
+            log.record(ServerEvent(.info, "new logins go by the changed users"))
+        }
+        watch(passwords, after: intervalMilliseconds)
+    }
+}

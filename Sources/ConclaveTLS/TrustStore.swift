@@ -1,0 +1,172 @@
+import CConclaveSecurity
+import ConclaveIdentity
+import ConclaveSystem
+import Synchronization
+
+/// Judges certificates: those of new and of resumed sessions, those that another port has seen, and our own.
+///
+/// The library checks signatures, dates, uses and hosts; ``Revocations`` checks the lists. On any thread.
+package final class TrustStore: Sendable {
+    /// Empty for the system's store.
+    package let certificates: [Certificate]
+    /// `nil` where lists are not looked at.
+    package let revocations: Revocations?
+    /// Whether the file revokes certificates, and nobody looks.
+    package let hasUnusedLists: Bool
+    let remark: String?
+    let objects: [Owned]
+    private let name: String
+    private let library: OpenSSL
+    /// One with all certificates, then some in which no two have one name: without key identifiers the library tries only the
+    /// first CA of a name.
+    private let stores: [Owned]
+    /// What was above the certificates of each issuer. A resumed session brings only its own certificate.
+    private let knownIssuers = Mutex<[Issuer: CertificatePath]>([:])
+
+    private static let (namesakeLimit, issuerLimit) = (16, 4_096)
+
+    /// Reads the file. Blocks.
+    init(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) {
+        let content = try settings.trustStore.map { file throws(SecurityError) in try KeyStore(file, library) }
+        let (name, trusted) = (settings.trustStore?.path ?? "the system's store", content?.trusted ?? [])
+        guard content == nil || !trusted.isEmpty else { throw SecurityError("\(name) has no certificate") }
+        (self.name, self.library, remark) = (name, library, content?.remark)
+        var lists: [RevocationList] = []
+        do throws(SecurityError) {
+            objects = try trusted.map(library.certificate)
+            for der in content?.lists ?? [] {
+                do { lists.append(try RevocationList(der: der)) } catch {
+                    if settings.checksRevocation { throw SecurityError("a revocation list in it cannot be read") }
+                }
+            }
+        } catch {
+            throw SecurityError("\(name): \(error)")
+        }
+        guard !settings.checksRevocation || !lists.isEmpty else {
+            throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
+        }
+        revocations = settings.checksRevocation ? Revocations(lists) : nil
+        hasUnusedLists = !settings.checksRevocation && lists.contains { $0.count > 0 }
+        // One that only the library can read is trusted, and not watched.
+        let known = zip(trusted, objects).compactMap { der, object in (try? Certificate(der: der)).map { ($0, object) }
+        }
+        certificates = known.map(\.0)
+        let namesakes = Dictionary(grouping: known, by: \.0.asIssuer.comparableName).values.filter { $0.count > 1 }
+        let rounds = (0..<min(namesakes.map(\.count).max() ?? 0, Self.namesakeLimit)).map { round in
+            namesakes.compactMap { $0.dropFirst(round).first?.1 }
+        }
+        stores = try ([objects] + rounds).map { objects throws(SecurityError) in
+            try Self.store(of: objects, name, library)
+        }
+    }
+
+    /// Judges a path that another trust store has accepted.
+    package func verify(_ path: CertificatePath, as use: Certificate.Use) -> Result<CertificatePath, CertificateRefusal>
+    {
+        // The library has read them before.
+        verify(path.certificates[0], path.certificates.compactMap { try? library.certificate($0.der) }, as: use)
+    }
+
+    /// - Parameter chain: begins with the leaf.
+    func verify(
+        _ leaf: Certificate, _ chain: [Owned], as use: Certificate.Use
+    ) -> Result<CertificatePath, CertificateRefusal> {
+        let stack = library.OPENSSL_sk_new_null()
+        defer {
+            library.OPENSSL_sk_free(stack)
+            withExtendedLifetime(chain) {}
+        }
+        for certificate in chain { _ = certificate.use { library.OPENSSL_sk_push(stack, $0) } }
+        return verify(leaf, library.OPENSSL_sk_value(stack, 0), sentWith: stack, as: use, parameters: nil)
+    }
+
+    /// - Parameter parameters: those of a connection, with the host that it expects.
+    func verify(
+        _ leaf: Certificate, _ object: OpaquePointer?, sentWith others: OpaquePointer?, as use: Certificate.Use,
+        parameters: OpaquePointer?
+    ) -> Result<CertificatePath, CertificateRefusal> {
+        let foreign = CertificateRefusal(.foreign(store: name), leaf)
+        var refusal = foreign
+        for store in stores {
+            guard let check = Owned(library.X509_STORE_CTX_new(), library.X509_STORE_CTX_free) else { break }
+            let result = check.use { check -> Result<CertificatePath, CertificateRefusal> in
+                let trustIntermediates: UInt = 0x80000
+                guard store.use({ library.X509_STORE_CTX_init(check, $0, object, others) }) == 1,
+                    library.X509_STORE_CTX_set_default(check, use == .client ? "ssl_client" : "ssl_server") == 1,
+                    parameters == nil
+                        || library.X509_VERIFY_PARAM_set1(library.X509_STORE_CTX_get0_param(check), parameters) == 1
+                else { return .failure(CertificateRefusal(.other(library.takeReasons()), leaf)) }
+                library.X509_STORE_CTX_set_flags(check, trustIntermediates)
+                guard library.X509_verify_cert(check) == 1 else { return .failure(self.refusal(check, leaf, use)) }
+                guard leaf.allows(use) else { return .failure(CertificateRefusal(.wrongUse(use), leaf)) }
+                return judge(library.X509_STORE_CTX_get0_chain(check), of: leaf)
+            }
+            // A signature that did not fit must not be taken for the reason of a later failure.
+            library.ERR_clear_error()
+            guard case .failure(let found) = result else { return result }
+            if refusal == foreign { refusal = found }
+            if case .revoked = found.reason { return result }
+        }
+        return .failure(refusal)
+    }
+
+    /// Judges the certificate of a resumed session, at which the library does not look again.
+    func verify(resumed leaf: Certificate) -> Result<CertificatePath, CertificateRefusal> {
+        let known = knownIssuers.withLock { $0[leaf.issuer] }
+        let issuers = (known?.certificates ?? leaf.chain(among: certificates)).dropFirst()
+        let path = CertificatePath(
+            [leaf] + issuers, anchorIndex: certificates.contains(leaf) ? 0 : known?.anchorIndex ?? 1)
+        let now = CalendarTime(SystemClock.wallTime())
+        let ended = path.certificates.prefix(path.anchorIndex + 1).first { $0.end < now }
+        let refusal = ended.map { CertificateRefusal(.expired, $0) } ?? revocations?.objection(to: path, at: now)
+        return refusal.map(Result.failure) ?? .success(path)
+    }
+
+    private func judge(_ stack: OpaquePointer?, of leaf: Certificate) -> Result<CertificatePath, CertificateRefusal> {
+        var chain = [leaf]
+        for index in (0..<max(0, library.OPENSSL_sk_num(stack))).dropFirst() {
+            let der = library.encode(library.OPENSSL_sk_value(stack, index), library.i2d_X509)
+            do { chain.append(try certificates.first { $0.der == der } ?? Certificate(der: der)) } catch {
+                if revocations != nil { return .failure(CertificateRefusal(.other("its CA cannot be read"), leaf)) }
+            }
+        }
+        let anchor = chain.firstIndex(where: certificates.contains) ?? chain.count - 1
+        let above = chain[chain.count - 1].chain(among: certificates).dropFirst()
+        let path = CertificatePath(chain + above, anchorIndex: anchor)
+        if let refusal = revocations?.objection(to: path, at: CalendarTime(SystemClock.wallTime())) {
+            return .failure(refusal)
+        }
+        if anchor > 0 { knownIssuers.withLock { if $0.count < Self.issuerLimit { $0[leaf.issuer] = path } } }
+        return .success(path)
+    }
+
+    /// The numbers are the library's `X509_V_ERR_…`.
+    private func refusal(_ check: OpaquePointer, _ leaf: Certificate, _ use: Certificate.Use) -> CertificateRefusal {
+        let der = library.encode(library.X509_STORE_CTX_get_current_cert(check), library.i2d_X509)
+        // It only makes the message better.
+        let culprit = (try? Certificate(der: der)) ?? leaf
+        return switch library.X509_STORE_CTX_get_error(check) {
+        case 2, 7, 18...21: CertificateRefusal(.foreign(store: name), leaf)
+        case 9: CertificateRefusal(.notYetValid, culprit)
+        case 10: CertificateRefusal(.expired, culprit)
+        case 26: CertificateRefusal(.wrongUse(use), culprit)
+        case 62, 64: CertificateRefusal(.wrongHost, leaf)
+        case let code:
+            CertificateRefusal(.other(String(library: library.X509_verify_cert_error_string(Int(code)))), culprit)
+        }
+    }
+
+    /// Without certificates it is the system's.
+    private static func store(of certificates: [Owned], _ name: String, _ library: OpenSSL) throws(SecurityError)
+        -> Owned
+    {
+        guard let store = Owned(library.X509_STORE_new(), library.X509_STORE_free) else {
+            throw SecurityError("\(name): \(library.takeReasons())")
+        }
+        if certificates.isEmpty { try library.check(store.use { library.X509_STORE_set_default_paths($0) }, name) }
+        for certificate in certificates {
+            try library.check(store.use { store in certificate.use { library.X509_STORE_add_cert(store, $0) } }, name)
+        }
+        return store
+    }
+}

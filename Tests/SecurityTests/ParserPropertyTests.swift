@@ -1,0 +1,20 @@
+import ConclaveTLS
+import Foundation
+import TestLanes
+import Testing
+
+@Suite("Properties of the parsers of outside material", .aside)
+struct ParserPropertyTests {
+    @Test("They hold for the seeds of the fuzzer, and for changes of them", arguments: FuzzedParser.allCases)
+    func mutated(_ parser: FuzzedParser) throws {
+        let folder = seeds(parser.rawValue)
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+        #expect(!names.isEmpty)
+        for name in names {
+            let seed = try StoreFile.read("\(folder)/\(name)")
+            for bytes in [seed] + mutations(of: seed, count: parser == .jks ? 40 : 300) {
+                #expect(parser.check(bytes) == nil, "\(name): \(bytes)")
+            }
+        }
+    }
+}

@@ -18,8 +18,10 @@ package final class TLSAcceptor {
         package var places = Limits.handshakes.value
         /// How long a handshake keeps its place although others wait.
         package var graceMilliseconds: Int64 = 2_000
+        /// Whether a connect request without TLS is answered by an alert, from which our client learns what it lacks.
+        package var alertsPlainClients: Bool
 
-        package init() {}
+        package init(alertsPlainClients: Bool = false) { self.alertsPlainClients = alertsPlainClients }
     }
 
     private static let stepsPerTurn = 8
@@ -64,7 +66,7 @@ package final class TLSAcceptor {
             enroll()
             completion($0)
         }
-        handshake.allowsPlain = allowsPlain
+        (handshake.allowsPlain, handshake.alertsPlainClients) = (allowsPlain, options.alertsPlainClients)
         handshake.pace = { [self] in
             if $0.hasBegun { due.append(number) } else { waiting.append(number) }
             enroll()

@@ -31,6 +31,7 @@ package final class TLSHandshake {
     /// Has ``step()`` called when there is time for it; `nil` for at once.
     var pace: ((TLSHandshake) -> Void)?
     var allowsPlain = false
+    var alertsPlainClients = false
 
     /// Takes over a socket that has been connected to a host.
     @discardableResult
@@ -166,7 +167,7 @@ extension TLSHandshake: ReadinessHandler {
                 return
             case .byte(let first):
                 // A connect request begins with 0. Who has sent a word would take the alert for its answer.
-                if first == 0 { records = TLSEngine.alertToPlainClient }
+                if first == 0, alertsPlainClients { records = TLSEngine.alertToPlainClient }
                 return fail(TLSEngine.plainClient)
             }
         }

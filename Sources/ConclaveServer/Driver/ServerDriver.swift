@@ -57,7 +57,7 @@ final class ServerDriver {
         self.configuration = configuration
         self.security = security
         self.audit = audit
-        handshakes = TLSAcceptor(loop: loop)
+        handshakes = TLSAcceptor(loop: loop, options: .init(alertsPlainClients: true))
         let interval = Int64(configuration.security.reloadMilliseconds)
         securityWatch = SecurityWatch(security.gatekeeper, on: loop, everyMilliseconds: interval, log: log)
         self.replica = replica

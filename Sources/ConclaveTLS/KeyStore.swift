@@ -12,8 +12,7 @@ struct KeyStore {
     }
 
     private(set) var entries: [Entry] = []
-    /// What the file trusts as a trust store: its trusted entries, as at Apache's server. That cannot use a file without any. Here
-    /// the certificates of its keys count then, never their chains.
+    /// What the file trusts as a trust store. Never the chain of a key.
     private(set) var trusted: [[UInt8]] = []
     private(set) var lists: [[UInt8]] = []
     /// What its owner may not expect of it as a trust store.
@@ -47,8 +46,16 @@ struct KeyStore {
         return SecurityError(hasPassword ? "the password does not open \(file.path)" : "\(file.path) needs a password")
     }
 
+    /// At Apache's server only trusted entries count. The certificate of a key counts here too where it is the only way in which
+    /// servers that share the file can trust each other: if there is no such entry, or it has signed itself.
+    private mutating func trust(_ marked: [[UInt8]], besideKeysOf owns: [[UInt8]]) {
+        let isSelfSigned = { (der: [UInt8]) in (try? Certificate(der: der)).map { $0.issuer.mayBe($0.asIssuer) } == true
+        }
+        trusted = marked + owns.filter { !marked.contains($0) && (marked.isEmpty || isSelfSigned($0)) }
+    }
+
     private mutating func take(_ store: JavaKeyStore) {
-        trusted = store.trusted.isEmpty ? store.entries.compactMap(\.chain.first) : store.trusted
+        trust(store.trusted, besideKeysOf: store.entries.compactMap(\.chain.first))
         entries = store.entries.map { entry in
             let key = Result { () throws(SecurityError) in try library.privateKey(store.privateKey(of: entry)) }
             return Entry(key: key, certificates: entry.chain)
@@ -75,12 +82,13 @@ struct KeyStore {
     private mutating func take(_ store: PKCS12File) throws(SecurityError) {
         let (all, advice) = (store.bags.certificates, "keytool -importcert marks one")
         entries = store.keys.map { Entry(key: $0, certificates: all, areChain: false) }
-        trusted = store.bags.marked
-        guard trusted.isEmpty else { return }
+        var owns: [[UInt8]] = []
         for der in all {
             let certificate = try library.certificate(der)
-            for case .success(let key) in store.keys where library.isKey(key, of: certificate) { trusted.append(der) }
+            for case .success(let key) in store.keys where library.isKey(key, of: certificate) { owns.append(der) }
         }
+        trust(store.bags.marked, besideKeysOf: owns)
+        guard store.bags.marked.isEmpty else { return }
         if entries.isEmpty {
             // Java finds nothing in such a file. It can have no other purpose, and earlier releases trust it.
             trusted = all

@@ -14,7 +14,7 @@ final class PeerCheck {
         self.use = use
     }
 
-    func judge(resumed leaf: Certificate) { if let trust { verdict = (leaf, trust.verify(resumed: leaf)) } }
+    func judge(resumed leaf: Certificate) { if let trust { verdict = (leaf, trust.verify(resumed: leaf, as: use)) } }
 
     /// Takes the place of the library's verification.
     ///

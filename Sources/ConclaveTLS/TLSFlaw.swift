@@ -1,18 +1,45 @@
 import ConclaveIdentity
 
 /// Something in keys, lists or settings that can be loaded and keeps the right ones out.
-package struct TLSFlaw: Equatable, Sendable {
+package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Equatable, Sendable {
         case notYetValid, expired
         case wrongUse(Certificate.Use)
-        case wrongHost, untrusted, noHandshake
-        case listExpired(issuer: String)
+        case wrongHost, untrusted, noHandshake, noChain
+        /// Missing or expired, by the comparable name of its CA.
+        case noList(issuer: String)
         /// Worth a warning, and no reason to keep older files.
         case remark
     }
 
     package let kind: Kind
     package let description: String
+
+    /// Whether it keeps somebody out who gets in with an older context, which has these flaws.
+    func isWorse(than old: TLSContext, _ flaws: [TLSFlaw], at now: CalendarTime) -> Bool {
+        if case .noList(let issuer) = kind, old.trust.revocations?.hasList(named: issuer, at: now) != true {
+            return false
+        }
+        return kind != .remark && !flaws.contains { $0.kind == kind }
+    }
+
+    /// What shows only beside the certificate that is replaced: a server does not know what its clients trust and dial.
+    static func losses(from old: TLSContext, to new: TLSContext) -> [TLSFlaw] {
+        guard let before = old.own, let own = new.own else { return [] }
+        let (certificate, what) = (own.certificate, "the certificate in \(new.settings.ownFile)")
+        var flaws: [TLSFlaw] = []
+        if own.issuers.isEmpty, let issuer = before.issuers.first, certificate.issuer.mayBe(issuer.asIssuer),
+            !issuer.issuer.mayBe(issuer.asIssuer)
+        {
+            flaws.append(TLSFlaw(kind: .noChain, description: "\(what) comes without that of its CA \(issuer.subject)"))
+        }
+        let lost = before.certificate.hosts.filter { !new.library.isCertificate(own.chain[0], for: $0) }
+        if !lost.isEmpty, new.settings.uses.contains(.server) {
+            let hosts = lost.prefix(10).joined(separator: ", ")
+            flaws.append(TLSFlaw(kind: .remark, description: "\(what) is no longer for \(hosts)"))
+        }
+        return flaws
+    }
 
     /// All that a context has at a time.
     package static func all(in context: TLSContext, at now: CalendarTime) -> [TLSFlaw] {
@@ -67,12 +94,13 @@ private struct Survey {
             let listed = hosts.joined(separator: " or ")
             add(.wrongHost, "\(own) is for \(key.certificate.names), but the other servers expect \(listed)")
         }
-        guard let use = settings.uses.first(where: key.certificate.allows), key.certificate.isValid(at: now),
+        guard let use = settings.uses.first(where: key.certificate.allows),
             case .failure(let refusal) = context.trust.verify(key.certificate, key.chain, as: use)
         else { return }
         // A list that revokes this server has to count all the same.
         let kind = refusal.reason == .revoked ? TLSFlaw.Kind.remark : .untrusted
         if case .listExpired = refusal.reason { return }
+        if refusal.culprit == key.certificate, refusal.reason == .expired || refusal.reason == .notYetValid { return }
         add(kind, "\(own) \(refusal.predicate(of: key.certificate)); servers with the same trust store refuse it")
     }
 
@@ -87,15 +115,17 @@ private struct Survey {
         for list in revocations.expired(at: now) {
             let name = list.issuer.name
             add(
-                .listExpired(issuer: name),
+                .noList(issuer: list.issuer.comparableName),
                 "the CRL of \(name) in \(path) has expired: no certificate of that CA gets in")
         }
         let issuers = trust.certificates.filter { certificate in
             certificate.isAuthority
                 && !trust.certificates.contains { $0 != certificate && $0.issuer.mayBe(certificate.asIssuer) }
         }
-        if let bare = issuers.first(where: { !revocations.hasList(of: $0) }) {
-            add(.remark, "\(path) has no CRL of \(bare.subject): no certificate of that CA gets in")
+        for bare in issuers.filter({ !revocations.hasList(of: $0) }).prefix(10) {
+            add(
+                .noList(issuer: bare.asIssuer.comparableName),
+                "\(path) has no CRL with the signature of \(bare.subject): no certificate of that CA gets in")
         }
     }
 }

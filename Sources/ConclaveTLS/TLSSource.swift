@@ -57,8 +57,9 @@ package final class TLSSource: Sendable {
         let key = read(stamps.key != next.used.key) { () throws(SecurityError) in
             try TLSContext.ownKey(old.settings, old.library)
         }
+        var kept: [String] = []
         let trust = read(stamps.trust != next.used.trust) { () throws(SecurityError) in
-            try TrustStore(old.settings, old.library)
+            try Self.trust(after: old, at: now, kept: &kept)
         }
         if let start = key?.certificate.start, now < start { next.retry = start }
         let before = TLSFlaw.all(in: old, at: now)
@@ -66,19 +67,35 @@ package final class TLSSource: Sendable {
         for (key, trust) in [(key, trust)] + halves where key != nil || trust != nil {
             do throws(SecurityError) {
                 let context = try TLSContext(old.settings, key ?? old.own, trust ?? old.trust, old.library)
-                let flaws = TLSFlaw.all(in: context, at: now)
-                if let worse = flaws.first(where: { $0.kind != .remark && !before.map(\.kind).contains($0.kind) }) {
+                let flaws = TLSFlaw.all(in: context, at: now) + TLSFlaw.losses(from: old, to: context)
+                if let worse = flaws.first(where: { $0.isWorse(than: old, before, at: now) }) {
                     throw SecurityError(worse.description)
                 }
                 next.context = context
                 next.used = (key == nil ? next.used.key : stamps.key, trust == nil ? next.used.trust : stamps.trust)
                 (change.isReloaded, change.remarks) = (true, flaws.filter { !before.contains($0) }.map(\.description))
+                if trust != nil { change.remarks += kept }
                 break
             } catch {
                 change.problem = change.problem ?? error
             }
         }
         return change
+    }
+
+    /// Reads the trust store. Where it has no usable list of a CA that had one, the old list stays: the rest of the file may
+    /// revoke something.
+    private static func trust(
+        after old: TLSContext, at now: CalendarTime, kept: inout [String]
+    ) throws(SecurityError) -> TrustStore {
+        let trust = try TrustStore(old.settings, old.library)
+        var lists: [[UInt8]] = []
+        for flaw in TLSFlaw.all(in: try TLSContext(old.settings, nil, trust, old.library), at: now) {
+            guard case .noList(let issuer) = flaw.kind, flaw.isWorse(than: old, [], at: now) else { continue }
+            lists += old.trust.encodedLists.filter { $0.issuer == issuer }.map(\.der)
+            kept.append("\(flaw) once its old CRL has ended, or after a restart")
+        }
+        return lists.isEmpty ? trust : try TrustStore(old.settings, keeping: lists, old.library)
     }
 
     private static func stamps(_ settings: TLSSettings) -> Stamps {

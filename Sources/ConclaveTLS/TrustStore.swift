@@ -15,37 +15,43 @@ package final class TrustStore: Sendable {
     package let hasUnusedLists: Bool
     let remark: String?
     let objects: [Owned]
+    /// Those that are looked at, with the comparable names of their issuers.
+    let encodedLists: [(issuer: String, der: [UInt8])]
     private let name: String
     private let library: OpenSSL
     /// One with all certificates, then some in which no two have one name: without key identifiers the library tries only the
     /// first CA of a name.
     private let stores: [Owned]
-    /// What was above the certificates of each issuer. A resumed session brings only its own certificate.
-    private let knownIssuers = Mutex<[Issuer: CertificatePath]>([:])
+    /// The CAs that peers have sent, by how their certificates name the first. A resumed session brings only its own.
+    private let sentIssuers = Mutex<[Issuer: [Certificate]]>([:])
 
     private static let (namesakeLimit, issuerLimit) = (16, 4_096)
 
     /// Reads the file. Blocks.
-    init(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) {
+    ///
+    /// - Parameter older: lists that count besides those of the file.
+    init(_ settings: TLSSettings, keeping older: [[UInt8]] = [], _ library: OpenSSL) throws(SecurityError) {
         let content = try settings.trustStore.map { file throws(SecurityError) in try KeyStore(file, library) }
         let (name, trusted) = (settings.trustStore?.path ?? "the system's store", content?.trusted ?? [])
         guard content == nil || !trusted.isEmpty else { throw SecurityError("\(name) has no certificate") }
         (self.name, self.library, remark) = (name, library, content?.remark)
-        var lists: [RevocationList] = []
-        do throws(SecurityError) {
-            objects = try trusted.map(library.certificate)
-            for der in content?.lists ?? [] {
-                do { lists.append(try RevocationList(der: der)) } catch {
-                    if settings.checksRevocation { throw SecurityError("a revocation list in it cannot be read") }
-                }
+        do { objects = try trusted.map(library.certificate) } catch { throw SecurityError("\(name): \(error)") }
+        let own = content?.lists ?? []
+        let encoded = own + older.filter { !own.contains($0) }
+        // One that cannot be read matters only where lists are checked.
+        let lists = encoded.compactMap { try? RevocationList(der: $0) }
+        if settings.checksRevocation {
+            guard !encoded.isEmpty else {
+                throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
             }
-        } catch {
-            throw SecurityError("\(name): \(error)")
+            guard lists.count == encoded.count, let signatures = ListSignatures(encoded, library) else {
+                throw SecurityError("\(name): a revocation list in it cannot be read")
+            }
+            revocations = Revocations(lists, isSigned: signatures.isList)
+        } else {
+            revocations = nil
         }
-        guard !settings.checksRevocation || !lists.isEmpty else {
-            throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
-        }
-        revocations = settings.checksRevocation ? Revocations(lists) : nil
+        encodedLists = settings.checksRevocation ? zip(lists, encoded).map { ($0.issuer.comparableName, $1) } : []
         hasUnusedLists = !settings.checksRevocation && lists.contains { $0.count > 0 }
         // One that only the library can read is trusted, and not watched.
         let known = zip(trusted, objects).compactMap { der, object in (try? Certificate(der: der)).map { ($0, object) }
@@ -111,15 +117,9 @@ package final class TrustStore: Sendable {
     }
 
     /// Judges the certificate of a resumed session, at which the library does not look again.
-    func verify(resumed leaf: Certificate) -> Result<CertificatePath, CertificateRefusal> {
-        let known = knownIssuers.withLock { $0[leaf.issuer] }
-        let issuers = (known?.certificates ?? leaf.chain(among: certificates)).dropFirst()
-        let path = CertificatePath(
-            [leaf] + issuers, anchorIndex: certificates.contains(leaf) ? 0 : known?.anchorIndex ?? 1)
-        let now = CalendarTime(SystemClock.wallTime())
-        let ended = path.certificates.prefix(path.anchorIndex + 1).first { $0.end < now }
-        let refusal = ended.map { CertificateRefusal(.expired, $0) } ?? revocations?.objection(to: path, at: now)
-        return refusal.map(Result.failure) ?? .success(path)
+    func verify(resumed leaf: Certificate, as use: Certificate.Use) -> Result<CertificatePath, CertificateRefusal> {
+        let chain = [leaf] + sentIssuers.withLock { $0[leaf.issuer] ?? [] }
+        return verify(CertificatePath(chain, anchorIndex: 0), as: use)
     }
 
     private func judge(_ stack: OpaquePointer?, of leaf: Certificate) -> Result<CertificatePath, CertificateRefusal> {
@@ -136,7 +136,12 @@ package final class TrustStore: Sendable {
         if let refusal = revocations?.objection(to: path, at: CalendarTime(SystemClock.wallTime())) {
             return .failure(refusal)
         }
-        if anchor > 0 { knownIssuers.withLock { if $0.count < Self.issuerLimit { $0[leaf.issuer] = path } } }
+        let sent = chain.prefix(anchor).dropFirst()
+        sentIssuers.withLock { issuers in
+            guard !sent.isEmpty, issuers.count < Self.issuerLimit else { return }
+            let others = issuers[leaf.issuer, default: []].filter { !sent.contains($0) }
+            issuers[leaf.issuer] = Array(sent) + others.prefix(Self.namesakeLimit)
+        }
         return .success(path)
     }
 

@@ -140,7 +140,6 @@ struct AccessTests {
         let lines = server.machine.takeAuditEntries().map { $0.line(serverUser: "zk").replacing(start, with: "") }
         #expect(
             lines == [
-                "login\tresult=success\tport=client",
                 "create\tznode=/e0000000000\tznode_type=ephemeral_sequential\tresult=success",
                 "delete\tznode=/no\tresult=failure",
                 "create\tznode=/a\tznode_type=persistent\tresult=success", "setData\tznode=/a\tresult=success",

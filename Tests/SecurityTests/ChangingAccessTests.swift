@@ -3,6 +3,7 @@ import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
+import ConclaveTLS
 import Foundation
 import TestLanes
 import Testing
@@ -39,7 +40,10 @@ struct ChangingAccessTests {
                     tls: .init(trustFile: keys + "/ca.pem", certificateFile: "\(keys)/client-\(name).pem"))
             }
             let (shop, thief) = (try await connect("shop"), try await connect("thief"))
+            let another = try other.key.certificatePEM + other.key.revocationList(of: [], at: other.now)
+            try folder.write("keys/ca-crl.pem", folder.read("keys/ca-crl.pem") + another)
             #expect(await run("--revoke", keys + "/client-thief.pem") == 0)
+            #expect(try folder.read("keys/ca-crl.pem").hasSuffix(another))
             await untilSuspended(thief)
             await heard.until(saying: "(CN=thief) is refused: certificate revoked")
             _ = try await shop.create("/a")
@@ -98,7 +102,7 @@ struct ChangingAccessTests {
             }
             let client = try await connect("old")
             #expect(try await write("bob:new\n+bob:old") == [true, true])
-            for broken in ["", "bob"] { #expect(try await write(broken) == [true, true]) }
+            for broken in ["", "bob", "# nobody"] { #expect(try await write(broken) == [true, true]) }
             #expect(try await write("bob:new") == [false, true])
             #expect(try await client.exists("/") != nil && client.state == .connected)
             #expect(try await write("eve:new") == [false, false])
@@ -123,6 +127,15 @@ struct ChangingAccessTests {
             #expect(
                 server.startWarnings.contains { $0.contains("may read the data") } == disk.isOpenToOthers(folder.path))
         }
+    }
+
+    @Test(
+        "A header without a colon may be all password, and is not repeated",
+        arguments: ["sasl a hush", "digest a hush", "hush"])
+    func header(_ text: String) {
+        var visitor = Visitor(address: "a", ServerOptions())
+        let reason = complaint { try visitor.prove(text, ServerOptions()) }
+        #expect(reason != "" && !reason.contains("hush") && !visitor.isSignedIn)
     }
 
     @Test("Refusals are written ten times a second and a hundred times a minute at each port, and the rest is told")

@@ -27,7 +27,7 @@ enum FuzzedParser: String, CaseIterable {
         _ = try? bags.take(bytes)
         guard bags.marked.allSatisfy(bags.certificates.contains) else { return "a trusted entry is no certificate" }
         if let list = try? RevocationList(der: bytes) {
-            let revocations = Revocations([list, list])
+            let revocations = Revocations([list, list]) { _, _ in true }
             guard revocations.firstToEnd?.end == list.end else { return "a list's end is lost" }
             _ = revocations.expired(at: list.start).map { "\($0.start)" }
         }

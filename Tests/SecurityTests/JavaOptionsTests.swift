@@ -20,11 +20,12 @@ struct JavaOptionsTests {
 
     @Test("They take effect in the order of Apache's scripts")
     func effect() throws {
+        let login = try folder.write("login", #"Server { M required user_b="${word}"; };"#)
         let (configuration, warnings) = try load(
             "", "-Xmx1g -Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.superUser=a -Djute.maxbuffer=2000000",
-            "-Djava.security.auth.login.config==/login -Dzookeeper.superUser=b -Dword=x")
+            "'-Djava.security.auth.login.config==\(login)' -Dzookeeper.superUser=b -Dword=x")
         let security = configuration.security
-        #expect(security.requiredSchemes == [.sasl] && security.superUsers == ["b"] && security.loginFile == "/login")
+        #expect(security.requiredSchemes == [.sasl] && security.superUsers == ["b"] && security.loginFile == login)
         #expect(configuration.maximumFrameBytes == 2_000_000 && security.javaProperties["word"] == "x")
         #expect(warnings == [])
     }
@@ -43,10 +44,11 @@ struct JavaOptionsTests {
                 "counts as false: only true is true; without it there is no audit log"
             ),
             ("", "-Dzookeeper.log.dir=/l", "SERVER_JVMFLAGS: unknown key zookeeper.log.dir"),
-            ("", "-Dzookeeper.skipACL=yes", "zookeeper.skipACL=yes has no effect"),
+            ("", "-Dzookeeper.skipACL=yes", "skipACL counts only in the file"),
             ("", "-Djavax.net.ssl.trustStorePassword=hush", "there is no Java"),
             ("enforce.auth.enabled=yes", "", "without it clients get in without authentication"),
             ("enforce.auth.enable=true", "", "without it clients get in without authentication; did you mean"),
+            ("", "'-Djava.security.auth.login.config=/none'", "login.config has no effect: /none: No such file"),
             ("ssl.crl=true", "", "ssl.crl has no effect"),
         ])
     func named(line: String, options: String, text: String) throws {
@@ -61,7 +63,8 @@ struct JavaOptionsTests {
         let options =
             "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.admin.serverPort=0 -Dzookeeper.enforce.auth.schemes=sasl"
         let (configuration, warnings) = try load(
-            "conclave.users=/u", options + " -Dzookeeper.DigestAuthenticationProvider.digestAlg=MD4")
+            "conclave.users=" + folder.write("users", "a:b"),
+            options + " -Dzookeeper.DigestAuthenticationProvider.digestAlg=MD4")
         #expect(
             configuration.security.requiredSchemes == [.sasl] && warnings.map { $0.contains("digestAlg") } == [true])
     }

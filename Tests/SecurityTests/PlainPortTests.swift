@@ -9,11 +9,12 @@ struct PlainPortTests {
     private let others = "server.2=h2:1:2\nserver.3=h3:1:2\n"
 
     @Test(
-        "After a change of its line and a restart, a server with TLS has no plain port that its file has not asked for",
+        "After a change of its line and a restart, a server with TLS has the plain port that it had or none, and has said so",
         arguments: [
-            ("", "", ";2281", nil), ("", "", ";2181", nil), ("", "", ";;h1:2281", nil), ("", ";2181", "", nil),
+            ("", "", ";2281", nil), ("", "", ";2181", nil), ("", "", ";;h1:2281", nil),
+            ("", ";2181", "", nil),
             ("clientPort=2181\n", "", ";2181", "127.0.0.1:2181"), ("", ";127.0.0.1:2181", ";2182", "127.0.0.1:2181"),
-            ("clientPort=2181\n", "", ";2281", "127.0.0.1:2181"), ("", ";2181", ";2182", "0.0.0.0:2182"),
+            ("clientPort=2181\n", "", ";2281", "127.0.0.1:2181"), ("", ";2181", ";2182", "0.0.0.0:2181"),
         ] as [(String, String, String, String?)])
     func restart(lines: String, before: String, after: String, plain: String?) throws {
         let folder = try Folder()
@@ -27,6 +28,8 @@ struct PlainPortTests {
             let running = try ServerConfiguration.load(file: file).configuration
             let next = try EnsembleConfiguration(text: "server.1=h1:1:2\(after)\n\(others)version=\(version)")
             try running.ensemble?.files?.activate(next, clients: running.clientLines(after: next.members[0]))
+            let isWarned = running.plainPortWarning(after: next.members[0]) != nil
+            #expect(isWarned == (version == 1 && !after.hasSuffix("2281")))
             let started = try ServerConfiguration.load(file: file).configuration
             #expect((started.hasPlainPort ? "\(started.clientAddress):\(started.clientPort)" : nil) == plain)
             #expect(started.security.securePort == 2281)

@@ -30,7 +30,7 @@ struct RevocationTests {
         let (leaf, namesake) = (try key("leaf", .client, by: issuing), try key("issuing", .authority, by: root.key))
         func reason(_ lists: [RevocationList], anchor: Int, days: Int = 0) -> CertificateRefusal.Reason? {
             let path = CertificatePath([leaf, issuing, root.key].map(\.certificate), anchorIndex: anchor)
-            return Revocations(lists).objection(to: path, at: now.adding(days: days))?.reason
+            return Revocations(lists) { _, _ in true }.objection(to: path, at: now.adding(days: days))?.reason
         }
         #expect(try reason([list(issuing)], anchor: 1) == nil)
         #expect(try reason([list(issuing)], anchor: 2) == .noList)
@@ -90,6 +90,57 @@ struct RevocationTests {
         #expect(source.refresh() == .reloaded && source.context.trust.certificates == [other.key.certificate])
     }
 
+    @Test("A list counts only with the signature of its CA, and one that is lost or forged replaces none")
+    func signatures() throws {
+        let source = try peer { $0.peersExpect = nil }
+        let (alice, forger) = (try root.issue("alice"), try Authority())
+        let victim = try CertifiedKey(file: alice).certificate
+        let forged = try RevocationList.der(of: root.key.certificate, revoking: [victim], after: [], at: now) { _ in [1]
+        }
+        let (good, bad) = (try root.folder.read("ca.pem"), PEM.text(RevocationList.label, forged))
+        for lists in [bad, try forger.key.revocationList(of: [], at: now)] {
+            try root.folder.write("ca.pem", root.key.certificatePEM + lists)
+            #expect(source.refresh().remarks.joined().contains("no CRL with the signature of CN=root"))
+            #expect(try EnginePair(root.context(alice), source.context, host: "zk1").failures == "")
+            #expect(
+                try EnginePair(root.context(alice), TLSContext(source.context.settings), host: "zk1").server.failure
+                    .contains("no CRL"))
+        }
+        try root.folder.write("ca.pem", good + bad)
+        #expect(source.refresh() == .reloaded)
+        #expect(try EnginePair(root.context(alice), source.context, host: "zk1").failures == "")
+    }
+
+    @Test("An expired list of a stranger holds no revocation back, and an expired certificate not its renewal")
+    func noWorse() throws {
+        let (source, stranger) = (try peer(), try key("stranger", .authority, by: nil, days: -2))
+        try root.revoke(root.issue("thief"))
+        try root.folder.write(
+            "ca.pem", root.folder.read("ca.pem") + stranger.revocationList(of: [], at: now.adding(days: -3)))
+        #expect(source.refresh().isReloaded)
+        func selfSign(days: Int) throws {
+            try root.folder.write("own.pem", key("own", .server([.name("zk1")]), by: nil, days: days).pem())
+        }
+        try selfSign(days: -1)
+        let expired = try TLSSource(source.context.settings)
+        try selfSign(days: 9)
+        #expect(expired.refresh().isReloaded)
+    }
+
+    @Test("A renewal without its issuing CA is not taken, and one for other hosts is warned of")
+    func losses() throws {
+        let issuing = try key("issuing", .authority, by: root.key)
+        func renew(_ host: String, chain: String) throws -> String {
+            try root.folder.write("own.pem", key("own", .server([.name(host)]), by: issuing).pem() + chain)
+        }
+        let source = try TLSSource(
+            root.context(renew("zk1", chain: issuing.certificatePEM)) { $0.uses = [.server] }.settings)
+        _ = try renew("zk1", chain: "")
+        #expect(source.refresh().problem?.description.hasSuffix("without that of its CA CN=issuing") == true)
+        _ = try renew("zk2", chain: issuing.certificatePEM)
+        #expect(source.refresh().remarks.map { $0.hasSuffix("is no longer for zk1") } == [true])
+    }
+
     @Test("A list that revokes the own certificate counts, and says so")
     func ownRevoked() throws {
         let source = try peer()
@@ -103,7 +154,7 @@ struct RevocationTests {
         let context = try peer { $0.cipherSuites = ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"] }.context
         #expect(TLSFlaw.all(in: context, at: now).map(\.kind) == [.noHandshake])
         #expect(
-            TLSFlaw.all(in: context, at: now.adding(days: 100)).map(\.kind).contains(.listExpired(issuer: "CN=root")))
+            TLSFlaw.all(in: context, at: now.adding(days: 100)).map(\.kind).contains(.noList(issuer: "cn=root")))
         #expect(TLSDeadline.all(in: context).map(\.end) == [30, 99, 99].map(now.adding(days:)))
     }
 }

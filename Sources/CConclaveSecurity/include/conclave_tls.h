@@ -95,6 +95,10 @@ typedef struct conclave_tls_object *conclave_ref;
     F(int, X509_check_host, (conclave_ref, const char *, size_t, unsigned, conclave_ref)) \
     F(int, X509_check_ip, (conclave_ref, const uint8_t *, size_t, unsigned)) \
     F(const char *, X509_verify_cert_error_string, (long)) \
+    F(conclave_ref, d2i_X509_CRL_bio, (conclave_ref, conclave_ref)) \
+    F(void, X509_CRL_free, (conclave_ref)) \
+    F(int, X509_CRL_verify, (conclave_ref, conclave_ref)) \
+    F(conclave_ref, X509_get0_pubkey, (conclave_ref)) \
     F(int, X509_verify_cert, (conclave_ref)) \
     F(conclave_ref, X509_STORE_new, (void)) \
     F(void, X509_STORE_free, (conclave_ref)) \

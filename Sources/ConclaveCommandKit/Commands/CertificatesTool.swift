@@ -57,6 +57,10 @@ package enum CertificatesTool: ToolCommand {
             context.console.line("\(CertificateFolder.trustFile(in: folder.path)): the authority, until \(folder.end)")
             context.console.line("\(CertificateFolder.authorityFile(in: folder.path)): its key; give it to nobody")
         }
+        if folder.lacksList {
+            let text = "\(CertificateFolder.listFile(in: path)) is made anew; it lacks what an earlier one has revoked"
+            context.console.errorLine(context.console.errorStyle.yellow("warning: ") + text)
+        }
         if let (certificates, count) = try folder.revoke(revoked), !certificates.isEmpty {
             for (file, certificate) in zip(revoked, certificates) {
                 context.console.line("\(file): revoked \(certificate.owner)")

@@ -47,24 +47,38 @@ struct CertificateFolder {
     /// That of the authority.
     var end: CalendarTime { authority.certificate.end }
 
+    /// Whether the file with the list is missing although the CA is not new: what it has revoked before is not known.
+    var lacksList: Bool { !isNew && PrivateFile.stamp(Self.listFile(in: path)) == nil }
+
     /// Writes the CA's certificate and its revocation list into one file, if that is missing or there is something to add.
+    /// Other CAs and lists in it stay, unless the CA is new.
     ///
     /// - Parameter files: each has a certificate of this CA.
     /// - Returns: those certificates, and how many the list names; `nil` if nothing was written.
     func revoke(_ files: [String]) throws(ToolFailure) -> (certificates: [Certificate], count: Int)? {
+        guard !files.isEmpty || isNew || lacksList else { return nil }
         do {
-            var disk = FileDisk()
-            let target = Self.listFile(in: path)
-            guard try !files.isEmpty || !disk.exists(target) else { return nil }
+            let (target, label) = (Self.listFile(in: path), RevocationList.label)
             let certificates = try files.map(certificate(in:))
             // Two at the same time would each write a list without the other one's certificates.
             let lock = try files.isEmpty ? nil : lock()
             defer { withExtendedLifetime(lock) {} }
-            let earlier = try disk.exists(target) ? Self.read(target, RevocationList.label, RevocationList.init) : []
-            let own = earlier.filter { $0.issuer.mayBe(authority.certificate.asIssuer) }
-            let text = try authority.certificatePEM + authority.revocationList(of: certificates, after: own, at: now)
-            try PrivateFile.write(text, to: target, mode: 0o644)
-            return (certificates, try Self.read(target, RevocationList.label, RevocationList.init)[0].count)
+            var (own, others) = ([RevocationList](), "")
+            if !isNew, !lacksList {
+                for der in try Self.read(target, "CERTIFICATE", { $0 }) where der != authority.certificate.der {
+                    others += PEM.text("CERTIFICATE", der)
+                }
+                for (der, list) in try Self.read(target, label, { ($0, try RevocationList(der: $0)) }) {
+                    if list.issuer.mayBe(authority.certificate.asIssuer) {
+                        own.append(list)
+                    } else {
+                        others += PEM.text(label, der)
+                    }
+                }
+            }
+            let list = try authority.revocationList(of: certificates, after: own, at: now)
+            try PrivateFile.write(authority.certificatePEM + list + others, to: target, mode: 0o644)
+            return (certificates, try Self.read(target, label, RevocationList.init)[0].count)
         } catch {
             throw ToolFailure("\(error)")
         }

@@ -1,7 +1,6 @@
 import ConclaveCore
 
-/// What a certificate revocation list (CRL) says. Its signature is not looked at: it comes from a trust store, and who can
-/// write to that can add a CA as well.
+/// What a certificate revocation list (CRL) says. Who has signed it, the TLS library decides.
 ///
 /// Source: RFC 5280, 5.
 package struct RevocationList: Sendable {
@@ -16,7 +15,8 @@ package struct RevocationList: Sendable {
     /// The parts of its issuing distribution point, by their tags; empty for a list of all certificates.
     private var scope: [UInt8] = []
     private var names: [[UInt8]] = []
-    private var isDelta = false
+    /// Whether it has only changes, or a critical extension that is not understood.
+    private var isIncomplete = false
 
     private static let (onlyLeaves, onlyAuthorities): (UInt8, UInt8) = (0x81, 0x82)
     /// Only some reasons; only attribute certificates.
@@ -35,10 +35,15 @@ package struct RevocationList: Sendable {
             let parts = try entry.parts(atLeast: 2)
             revoked[Array(parts[0].content)] = try CalendarTime(parts[1])
         }
-        let extensions = try optional(DER.Tag.version).map(\.content).map(DER.init)?.entries() ?? [:]
+        let more = try optional(DER.Tag.version).map(\.content).map(DER.init)
+        let extensions = try more?.entries() ?? [:]
         guard fields.isEmpty else { throw DER.malformed }
         issuer = try Issuer(name, extensions)
-        isDelta = extensions["2.5.29.27"] != nil
+        for entry in try more?.parts() ?? [] {
+            let parts = try entry.parts(atLeast: 2)
+            let (name, isCritical) = (try parts[0].identifier(), parts.count > 2 && parts[1].content.first != 0)
+            if name == "2.5.29.27" || isCritical && name != "2.5.29.28" && name != "2.5.29.35" { isIncomplete = true }
+        }
         guard let point = try extensions["2.5.29.28"].map(DER.init) else { return }
         (scope, names) = (try point.parts().map(\.tag), Self.names(in: point))
     }
@@ -52,7 +57,7 @@ package struct RevocationList: Sendable {
 
     /// Whether the list would name a certificate if that were revoked.
     func covers(_ certificate: Certificate) -> Bool {
-        issuer.mayBe(certificate.issuer) && !isDelta && !scope.contains(where: Self.partialScopes.contains)
+        issuer.mayBe(certificate.issuer) && !isIncomplete && !scope.contains(where: Self.partialScopes.contains)
             && !scope.contains(certificate.isAuthority ? Self.onlyLeaves : Self.onlyAuthorities)
             && (names.isEmpty || names.contains(where: certificate.listNames.contains))
     }

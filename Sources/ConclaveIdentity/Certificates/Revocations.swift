@@ -46,7 +46,8 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
         case .wrongHost: "is for \(leaf.names)"
         case .wrongUse(let use): "\(which)is not for use as a \(use): its key usage or extended key usage forbids that"
         case .revoked: "\(which)is refused: certificate revoked"
-        case .noList: "cannot be checked: the trust store has no CRL of \(culprit.issuer.name) that covers it"
+        case .noList:
+            "cannot be checked: the trust store has no CRL of \(culprit.issuer.name) that covers it and has that CA's signature"
         case .listExpired(let end): "cannot be checked: the CRL of \(culprit.issuer.name) expired on \(end)"
         case .other(let text): "\(which)is refused: \(text)"
         }
@@ -55,10 +56,17 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
 
 /// The revocation lists of a trust store. A certificate is revoked if any list of its issuer names it, however old the list is.
 package struct Revocations: Sendable {
-    /// By the comparable names of their issuers.
-    private let lists: [String: [RevocationList]]
+    /// Whether the list with an index has the signature of a CA.
+    package typealias SignatureCheck = @Sendable (Int, Certificate) -> Bool
 
-    package init(_ lists: [RevocationList]) { self.lists = Dictionary(grouping: lists, by: \.issuer.comparableName) }
+    /// With their indices, by the comparable names of their issuers.
+    private let lists: [String: [(offset: Int, element: RevocationList)]]
+    private let isSigned: SignatureCheck
+
+    package init(_ lists: [RevocationList], isSigned: @escaping SignatureCheck) {
+        self.lists = Dictionary(grouping: lists.enumerated(), by: \.element.issuer.comparableName)
+        self.isSigned = isSigned
+    }
 
     /// The list that ends first, of those that no later one replaces.
     package var firstToEnd: RevocationList? { current.min { $0.end ?? $0.start < $1.end ?? $1.start } }
@@ -68,15 +76,18 @@ package struct Revocations: Sendable {
         current.filter { $0.end ?? now < now }.sorted { $0.issuer.name < $1.issuer.name }
     }
 
-    package func hasList(of authority: Certificate) -> Bool {
-        lists[authority.asIssuer.comparableName]?.contains { $0.issuer.mayBe(authority.asIssuer) } ?? false
+    /// Whether a list with this issuer's name has not ended.
+    package func hasList(named name: String, at now: CalendarTime) -> Bool {
+        lists[name, default: []].contains { $0.element.end ?? now >= now }
     }
+
+    package func hasList(of authority: Certificate) -> Bool { !lists(of: authority.asIssuer, authority).isEmpty }
 
     /// Only what a list says for certain.
     package func revocation(in path: CertificatePath) -> CertificateRefusal? {
-        path.certificates.first { certificate in
-            lists[certificate.issuer.comparableName, default: []].contains { $0.revocationTime(of: certificate) != nil }
-        }.map { CertificateRefusal(.revoked, $0) }
+        path.certificates.enumerated().first { index, certificate in
+            lists(about: index, in: path).contains { $0.revocationTime(of: certificate) != nil }
+        }.map { CertificateRefusal(.revoked, $0.element) }
     }
 
     /// Also refuses what cannot be checked. Each certificate below the anchor needs a list, as in Java. The others are checked
@@ -84,7 +95,7 @@ package struct Revocations: Sendable {
     package func objection(to path: CertificatePath, at now: CalendarTime) -> CertificateRefusal? {
         if let revocation = revocation(in: path) { return revocation }
         for (index, certificate) in path.certificates.enumerated() {
-            let covering = lists[certificate.issuer.comparableName, default: []].filter { $0.covers(certificate) }
+            let covering = lists(about: index, in: path).filter { $0.covers(certificate) }
             guard let end = covering.map({ $0.end ?? now }).max() else {
                 if index < path.anchorIndex { return CertificateRefusal(.noList, certificate) }
                 continue
@@ -94,9 +105,23 @@ package struct Revocations: Sendable {
         return nil
     }
 
+    private func lists(about index: Int, in path: CertificatePath) -> [RevocationList] {
+        let certificate = path.certificates[index]
+        let isRoot = certificate.issuer.mayBe(certificate.asIssuer)
+        return lists(
+            of: certificate.issuer, path.certificates.dropFirst(index + 1).first ?? (isRoot ? certificate : nil))
+    }
+
+    /// - Parameter authority: `nil` above the trust store, where only the name can be compared.
+    private func lists(of issuer: Issuer, _ authority: Certificate?) -> [RevocationList] {
+        lists[issuer.comparableName, default: []].filter { index, list in
+            list.issuer.mayBe(issuer) && authority.map { isSigned(index, $0) } ?? true
+        }.map(\.element)
+    }
+
     /// The last of each series, if that ever ends.
     private var current: [RevocationList] {
-        Dictionary(grouping: lists.values.joined(), by: \.series).values.compactMap { series in
+        Dictionary(grouping: lists.values.joined().map(\.element), by: \.series).values.compactMap { series in
             series.contains { $0.end == nil } ? nil : series.max { $0.end ?? $0.start < $1.end ?? $1.start }
         }
     }

@@ -19,7 +19,8 @@ package struct PeerAdmission: Sendable {
         guard checksCertificate, let isCertified else { return nil }
         let hosts = (listed.isEmpty ? members : listed).flatMap(\.addresses).map(\.host)
         if hosts.contains(where: isCertified) { return nil }
-        return "it calls itself server \(server), but its certificate is not for "
+        let who = listed.isEmpty ? "server \(server), which is not listed yet, and" : "server \(server), but"
+        return "it calls itself \(who) its certificate is not for "
             + Set(hosts).sorted().joined(separator: " or ")
     }
 }

@@ -146,8 +146,8 @@ extension ServerMachine {
         slots[slot].identities += new
         let required = options.access.requiredSchemes
         if new.contains(where: { required.contains(Scheme(rawValue: $0.scheme)) }) { slots[slot].isAdmitted = true }
-        // Anybody can make up identities of the scheme digest, so those of strangers are no logins.
-        if !new.isEmpty, slots[slot].isAdmitted || new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {
+        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        if new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {
             admitted(slots[slot].identities.prefix(1) + new, at: .client, session: slots[slot].session)
         }
         return true

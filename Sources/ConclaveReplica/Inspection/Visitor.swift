@@ -34,14 +34,15 @@ package struct Visitor: Sendable {
         let name = authorization.utf8.prefix { $0 != UInt8(ascii: " ") }
         let credential = Array(authorization.utf8.dropFirst(name.count + 1))
         let scheme = Scheme(rawValue: String(decoding: name, as: UTF8.self))
+        let hasName = credential.contains(UInt8(ascii: ":"))
         switch scheme {
         case .ip, .x509: guard has(scheme) else { throw SecurityError("it has no certificate that counts") }
-        case .digest where options.digestAuthentication && !credential.isEmpty:
+        case .digest where options.digestAuthentication && hasName:
             identities +=
                 AccessControl.authenticate(
                     scheme: scheme.rawValue, credential: credential, algorithm: options.digestAlgorithm,
                     superDigest: options.superDigest, peerAddress: address) ?? []
-        case .sasl:
+        case .sasl where hasName:
             let user = credential.prefix { $0 != UInt8(ascii: ":") }
             let (logins, name) = (options.access.logins, String(decoding: user, as: UTF8.self))
             // Keyed hashes: how long the comparison takes tells nothing about the password.
@@ -51,7 +52,9 @@ package struct Visitor: Sendable {
             else { throw SecurityError(logins.reasonToRefuse(name)) }
             identities += options.access.identities(.sasl, name)
         // The header may be nothing but a secret.
-        default: throw SecurityError("its header Authorization has no scheme that this server takes")
+        default:
+            throw SecurityError(
+                "its header Authorization is not SCHEME USER:PASSWORD, with a scheme that this server takes")
         }
     }
 

@@ -57,8 +57,8 @@ final class AdminPort {
                 throw refuse(visitor, HTTPError(401, "Not authenticated"), because: error.description)
             }
         }
-        // Anybody can make up identities of the scheme digest, so those of strangers are no logins.
-        if visitor.isSignedIn, visitor.isAdmitted(options) || visitor.isSuper,
+        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        if visitor.isSuper || visitor.has(.x509) || visitor.has(.sasl),
             exchange(&connection.loggedIdentities, with: visitor.identities) != visitor.identities
         {
             driver.replica.server.admitted(visitor.identities, at: .admin)
@@ -70,7 +70,7 @@ final class AdminPort {
     ///
     /// - Parameter reason: for the log, where the answer does not tell it.
     func refuse(_ visitor: Visitor, _ error: HTTPError, because reason: String? = nil) -> HTTPError {
-        let names = visitor.identities.dropFirst().filter { $0.scheme != Scheme.superUser.rawValue }
+        let names = visitor.identities.filter { [.x509, .sasl].contains(Scheme(rawValue: $0.scheme)) }
         let who =
             names.isEmpty ? "" : " (it is \(names.map(AccessControl.publicName).joined(separator: ", ").prefix(300)))"
         let text = (reason ?? error.message ?? "") + who + (visitor.doubt.map { ": " + $0 } ?? "")

@@ -79,6 +79,8 @@ package final class WordProbe: ConnectionDelegate {
 
     private func connected(_ socket: Socket, _ address: SocketAddress) {
         guard let tls else { return send(socket, nil) }
+        // For the next probe.
+        tls.refreshAside()
         TLSHandshake.dial(
             on: loop, socket, host: host, port: Int(address.port), tls.context, timeoutMilliseconds: timeoutMilliseconds
         ) { [self] outcome in

@@ -30,6 +30,8 @@ final class AdminLink {
             // The server closes a connection that is idle. Only a new one tells whether something is wrong.
             do { return try ask(request, on: line) } catch { if Task.isCancelled { throw error } }
         }
+        // A backup that follows outlives its certificate and its CA. A file that cannot be used leaves the old one.
+        _ = tls?.refresh()
         return try ask(request, on: try connect())
     }
 

@@ -213,7 +213,7 @@ extension ConfigurationKey {
         let isOpen = "clients get in without authentication"
         let consequences = [
             "sessionRequireClientSASLAuth": isOpen, "enforce.auth.enabled": isOpen, "enforce.auth.schemes": isOpen,
-            "requireClientAuthScheme": isOpen, "audit.enable": "there is no audit log",
+            "audit.enable": "there is no audit log",
             "admin.forceHttps": "the admin port takes plain HTTP",
             "admin.needClientAuth": "the admin port needs no certificate",
             "sslQuorum": "servers talk to each other without TLS",

@@ -20,35 +20,46 @@ package struct JavaOptions: Sendable {
     private static let firstLine = 2 * ConfigurationFiles.sizeLimit
 
     private var options: [Option] = []
+    /// The one option that a server does not start without, as in earlier releases.
+    private var serversLoginFile: String?
 
     package init(environment: [String: String] = [:]) {
         for variable in Self.variables {
             for word in environment[variable, default: ""].split(whereSeparator: \.isWhitespace) {
                 // The scripts leave quotes in. Whoever has written them means the option all the same.
-                let word = word.drop { $0 == "\"" || $0 == "'" }
+                let isQuoted = word.count > 1 && word.first == word.last && (word.first == "\"" || word.first == "'")
+                let word = isQuoted ? word.dropFirst().dropLast() : word
                 guard word.hasPrefix("-D") else { continue }
                 let name = word.dropFirst(2).prefix { $0 != "=" }
+                let value = String(word[name.endIndex...].dropFirst())
                 options.removeAll { $0.name == name }
-                options.append(
-                    Option(variable: variable, name: String(name), value: String(word[name.endIndex...].dropFirst())))
+                guard name == Self.loginFile, variable == Self.variables[0], !isQuoted else {
+                    options.append(Option(variable: variable, name: String(name), value: value))
+                    continue
+                }
+                serversLoginFile = value
             }
         }
     }
 
     /// Adds the options to what a parser has read of a file. Each one for ZooKeeper takes effect, or is named in a warning.
     ///
-    /// A file that can be used without them stays usable: the options that it cannot go with are left out.
+    /// A file that can be used without them stays usable: the options that it cannot go with are left out. Blocks.
     func apply(to parser: inout ConfigurationParser) {
         parser.configuration.security.javaProperties = Dictionary(options.map { ($0.name, $0.value) }) { $1 }
+        // A second = tells Java to read no other login files.
+        let path = { (value: String) in String(value.drop { $0 == "=" }) }
+        if parser.configuration.security.loginFile == nil {
+            parser.configuration.security.loginFile = serversLoginFile.map(path)
+        }
         var entries: [Properties.Entry] = []
         for (index, option) in options.enumerated() {
             let line = Self.firstLine + index
             parser.reader.origins[line] = option.variable
-            if option.name == Self.loginFile, parser.configuration.security.loginFile == nil {
-                // A second = tells Java to read no other login files.
-                parser.configuration.security.loginFile = String(option.value.drop { $0 == "=" })
-            } else if let reason = obstacle(to: option, parser) {
+            if let reason = obstacle(to: option, parser) {
                 parser.reader.warn(line, "-D\(option.name) has no effect: \(reason)")
+            } else if option.name == Self.loginFile {
+                entries.append(Properties.Entry(key: "conclave.loginFile", value: path(option.value), line: line))
             } else if Self.isZooKeepers(option.name) {
                 entries.append(Properties.Entry(key: option.name, value: option.value, line: line))
             }
@@ -59,15 +70,16 @@ package struct JavaOptions: Sendable {
             do {
                 for entry in some { try taken.take(entry) }
                 var trial = taken
-                _ = try trial.finish()
+                _ = try ServerSecurity(trial.finish().configuration)
                 return nil
             } catch {
                 return error.message
             }
         }
         guard !entries.isEmpty, problem(with: entries) != nil else { return parser = taken }
-        // Then the file has the mistake, which is the more useful one to tell.
-        guard problem(with: []) == nil else { return }
+        // A file that cannot do without them gets them all, and the start tells what is wrong.
+        let withAll = taken
+        guard problem(with: []) == nil else { return parser = withAll }
         var fitting: [Properties.Entry] = []
         // Some need others, which may stand behind them.
         for _ in 0..<3 {
@@ -81,7 +93,8 @@ package struct JavaOptions: Sendable {
             guard let message = problems[entry.line] else { continue }
             let reason = message.trimmingPrefix("\(parser.reader.origins[entry.line] ?? ""): ")
             let consequence = ConfigurationKey.consequence(without: entry.key)
-            taken.reader.warn(entry.line, "-D\(entry.key) has no effect: \(reason)\(consequence)")
+            taken.reader.warn(
+                entry.line, "-D\(options[entry.line - Self.firstLine].name) has no effect: \(reason)\(consequence)")
         }
         parser = taken
     }
@@ -92,7 +105,9 @@ package struct JavaOptions: Sendable {
     }
 
     private func obstacle(to option: Option, _ parser: ConfigurationParser) -> String? {
-        if option.name == Self.loginFile { return "conclave.loginFile counts" }
+        if option.name == Self.loginFile {
+            return parser.line(of: "conclave.loginFile") > 0 ? "conclave.loginFile counts" : nil
+        }
         if Self.ofJava.contains(where: option.name.hasPrefix) {
             return "there is no Java; TLS goes by the keys ssl.…, and Kerberos by KRB5_CONFIG"
         }
@@ -100,7 +115,10 @@ package struct JavaOptions: Sendable {
         let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
         if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
         // An unknown one is named when it is taken.
-        guard ConfigurationKey.find(option.name)?.reading == .file else { return nil }
+        guard let key = ConfigurationKey.find(option.name) else { return nil }
+        // Such words give protection up, which an upgrade must not do.
+        if case .word = key.effect { return "\(name) counts only in the file" }
+        guard key.reading == .file else { return nil }
         return "\(name) counts only in the file\(ConfigurationKey.consequence(without: name))"
     }
 }

@@ -75,13 +75,27 @@ extension ServerConfiguration {
 
     /// What a reconfiguration is to do to this server's file, given its new line.
     ///
-    /// Whoever may reconfigure must not open a server that has TLS to clients without it.
+    /// Whoever may reconfigure must not open a server that has TLS to clients without it, nor move its plain port.
     func clientLines(after member: EnsembleMember?) -> StaticFile.ClientLines {
-        guard let (host, _) = member.flatMap(plainAddress) else { return .kept }
-        guard hasSecurePort, !hasPlainPort || Self.isLoopback(clientAddress) && !Self.isLoopback(host) else {
-            return .dropped
+        guard let (host, port) = member.flatMap(plainAddress) else { return .kept }
+        guard hasSecurePort else { return .dropped }
+        if hasPlainPort, port == clientPort, host == clientAddress || Self.isWildcard(clientAddress) { return .kept }
+        // What the line said at the start has to go into the file.
+        return .pinned(ensemble?.me.flatMap(plainAddress))
+    }
+
+    /// A warning if this server has TLS, and its new line says something else about the plain port than what is so.
+    func plainPortWarning(after member: EnsembleMember?) -> String? {
+        guard let member, hasSecurePort else { return nil }
+        if case .pinned = clientLines(after: member) {
+            return "the port for clients without TLS in the line server.\(member.id) is not opened "
+                + "(conclave.ignoreListedClientPort)"
         }
-        return .pinned(hasPlainPort ? (clientAddress, clientPort) : nil)
+        guard plainAddress(listedFor: member) == nil, let (_, port) = ensemble?.me.flatMap(plainAddress) else {
+            return nil
+        }
+        return "the line server.\(member.id) has no port for clients without TLS any more; \(port) stays open until "
+            + (ensemble?.clientPortIsChosen == true ? "clientPort is removed and " : "") + "this server is restarted"
     }
 
     private static func bad(_ sentence: String) -> ZooKeeperError {

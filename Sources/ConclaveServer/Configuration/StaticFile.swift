@@ -11,7 +11,7 @@ struct StaticFile {
         case kept
         /// The list says it.
         case dropped
-        /// This address counts, or none, whatever the list says.
+        /// They count whatever the list says, and get this address if there is one.
         case pinned((host: String, port: Int)?)
     }
 
@@ -33,9 +33,11 @@ struct StaticFile {
         case .kept: break
         case .dropped: replaced += ["clientPort", "clientPortAddress"]
         case .pinned(let address):
-            replaced +=
-                ["conclave.ignoreListedClientPort"] + (address == nil ? [] : ["clientPort", "clientPortAddress"])
-            added = address.map { "clientPort=\($0.port)\nclientPortAddress=\($0.host)\n" } ?? ""
+            if let address {
+                replaced += ["clientPort", "clientPortAddress"]
+                added += "clientPort=\(address.port)\nclientPortAddress=\(address.host)\n"
+            }
+            replaced.append("conclave.ignoreListedClientPort")
             added += "conclave.ignoreListedClientPort=true\n"
         }
         var dropped: Set<Int> = []

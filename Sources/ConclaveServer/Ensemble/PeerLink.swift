@@ -22,6 +22,8 @@ final class PeerLink: ConnectionDelegate {
     var stage = Stage.open
     /// Whom this server has dialled.
     var server: ServerID?
+    /// As whom the other one has logged in.
+    var user: String?
     /// What was sent since somebody last looked whether it has left.
     var unnoticedBytes = 0
     private weak let network: PeerNetwork?

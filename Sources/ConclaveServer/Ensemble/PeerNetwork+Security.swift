@@ -33,7 +33,7 @@ extension PeerNetwork {
 
     private func admit(_ socket: Socket, _ peer: SocketAddress?, _ port: PeerPort, _ tls: TLSEngine?) {
         guard let link = open(socket, peer, port, tls) else { return }
-        guard security.hasGate else { return announce(link, user: nil) }
+        guard security.hasGate else { return announce(link) }
         let settings = security.settings
         let demand = PeerGate.Demand(conversation(link), logins: security.logins, isRequired: settings.requiresLogin)
         link.stage = .atGate(PeerGate(port, demanding: settings.offersLogin ? demand : nil))
@@ -66,21 +66,19 @@ extension PeerNetwork {
             if let reason = security.admission.objection(to: server, among: members(), isCertified: isCertified) {
                 return judge(.refused(reason), link)
             }
-            var user: String?
             if case .atGate(let gate) = link.stage {
                 if let flaw = gate.flaw { complain("let in server \(server)", link.connection.peerAddress, flaw) }
-                user = gate.user
+                link.user = gate.user
             }
             link.stage = .open
-            announce(link, user: user)
+            announce(link)
             received(bytes.span, link)
         }
     }
 
-    /// - Parameter user: as whom it has logged in.
-    private func announce(_ link: PeerLink, user: String?) {
+    private func announce(_ link: PeerLink) {
         let ids: [(Scheme, String?)] = [
-            (.ip, link.connection.peerAddress?.javaHost ?? "local"), (.x509, link.tls?.peer?.owner), (.sasl, user),
+            (.ip, link.connection.peerAddress?.javaHost ?? "local"), (.x509, link.tls?.peer?.owner), (.sasl, link.user),
         ]
         let identities = ids.compactMap { scheme, id in id.map { Identity(scheme: scheme.rawValue, id: $0) } }
         if identities.count > 1 { delegate?.peerAdmitted(identities, at: link.port.access) }

@@ -106,13 +106,19 @@ final class PeerNetwork {
         for link in links.values { link.connection.finish(timeoutMilliseconds: 200) }
     }
 
-    /// For new connections.
-    func replace(_ passwords: Passwords) { (security.logins, security.own) = (passwords.servers, passwords.own) }
+    /// Takes other passwords, and ends the connections of users who are gone.
+    func replace(_ passwords: Passwords) {
+        (security.logins, security.own) = (passwords.servers, passwords.own)
+        let users = Set(passwords.servers.map(\.user))
+        turnAway { $0.user.flatMap { users.contains($0) ? nil : "the user \($0) has been removed" } }
+    }
 
-    func closeRevoked() {
+    func closeRevoked() { turnAway { gatekeeper.revocation(of: $0.tls)?.description } }
+
+    private func turnAway(because reason: (PeerLink) -> String?) {
         for link in links.values where !link.connection.isClosed {
-            guard let error = gatekeeper.revocation(of: link.tls) else { continue }
-            refuse(link.connection.peerAddress, at: link.port, error.description)
+            guard let reason = reason(link) else { continue }
+            refuse(link.connection.peerAddress, at: link.port, reason)
             link.connection.reset()
         }
     }

@@ -30,7 +30,9 @@ extension ServerDriver: PeerNetworkDelegate {
         do throws(ZooKeeperError) {
             if isInForce {
                 guard !replica.isJoining else { return }
-                try files.activate(next, clients: configuration.clientLines(after: ensemble.myID.flatMap(next.member)))
+                let member = ensemble.myID.flatMap(next.member)
+                try files.activate(next, clients: configuration.clientLines(after: member))
+                if let warning = configuration.plainPortWarning(after: member) { note(.warning, warning) }
             } else {
                 try files.write(pending: next)
             }

@@ -12,6 +12,8 @@ struct Passwords: Sendable {
     private(set) var kerberos: KerberosKeys?
     /// Whether the login file has the section for clients.
     private(set) var hasSection = false
+    /// Whether the file of users has nothing in it, not even a comment.
+    private(set) var isListEmpty = false
     private(set) var warnings: [String] = []
 
     /// Reads the files. Blocks.
@@ -26,7 +28,10 @@ struct Passwords: Sendable {
         (clients, kerberos) = (file?.users(of: section) ?? [], file?.kerberos(of: section))
         hasSection = file?.has(section) == true
         if let path = settings.usersFile {
-            let list = try read(path) { [clients] in try UserList($0, after: clients) }
+            let (list, isEmpty) = try read(path) { [clients] in
+                (try UserList($0, after: clients), $0.allSatisfy(\.isWhitespace))
+            }
+            isListEmpty = isEmpty
             clients = list.logins
             warnings += list.warnings.map { "\(path): \($0)" }
         }
@@ -46,6 +51,13 @@ struct Passwords: Sendable {
                 "quorum.auth.learnerRequireSasl",
                 "SASL needs username and password in the section \(learner) of conclave.loginFile")
         }
+    }
+
+    /// Why these look like a mistake, in place of others that are in use.
+    func loss(against old: Passwords) -> String? {
+        if isListEmpty, !old.isListEmpty { return "the file of conclave.users is empty; leave a comment in it" }
+        if old.hasSection, !hasSection { return "the login file has lost its section for clients" }
+        return clients.isEmpty && !old.clients.isEmpty && kerberos == nil ? "no user would be left" : nil
     }
 
     static func files(of settings: SecuritySettings) -> [String] {
@@ -83,6 +95,8 @@ struct PasswordReload: Sendable {
         case failed(String)
     }
 
+    /// What is in use.
+    var current: Passwords?
     private let configuration: ServerConfiguration
     private var used: [PrivateFile.Stamp?]
     private var seen: [PrivateFile.Stamp?]
@@ -107,8 +121,10 @@ struct PasswordReload: Sendable {
         used = seen
         switch result {
         case .failure(let error): return .failed("\(error)")
-        case .success where seen.contains { $0?.sizeBytes == 0 }: return .failed("a file is empty")
-        case .success(let passwords): return .reloaded(passwords)
+        case .success(let passwords):
+            if let loss = current.flatMap(passwords.loss) { return .failed(loss) }
+            current = passwords
+            return .reloaded(passwords)
         }
     }
 }

@@ -10,7 +10,7 @@ import ConclaveTree
 /// The keys and passwords of a server, read from the files that its configuration names.
 struct ServerSecurity: Sendable {
     private(set) var gatekeeper = Gatekeeper()
-    let passwordReload: PasswordReload
+    private(set) var passwordReload: PasswordReload
     private(set) var kerberos: (service: KerberosService, worker: KerberosWorker)?
     private(set) var access = AccessOptions()
     private(set) var peers = PeerSecurity()
@@ -25,6 +25,7 @@ struct ServerSecurity: Sendable {
         passwordReload = PasswordReload(configuration)
         do {
             let (settings, passwords) = (configuration.security, try Passwords(configuration))
+            passwordReload.current = passwords
             for path in Passwords.files(of: settings) { checkMode(of: path) }
             (gatekeeper.identityName, gatekeeper.superSubject) = (settings.identityName, settings.superSubject)
             if settings.servesTLS {
@@ -63,8 +64,10 @@ struct ServerSecurity: Sendable {
         access.logins = passwords.clients
         warnings += passwords.warnings
         if let keys = passwords.kerberos { try loadKerberos(keys, settings) }
-        // A file of users may get some later.
-        if !access.logins.isEmpty || kerberos != nil || settings.usersFile != nil { access.schemes.append(.sasl) }
+        // A file may get users later.
+        if !access.logins.isEmpty || kerberos != nil || settings.usersFile != nil || passwords.hasSection {
+            access.schemes.append(.sasl)
+        }
         guard access.logins.isEmpty, kerberos == nil else { return }
         let reason = "neither conclave.users nor the section \(section) of conclave.loginFile names a user"
         if settings.requiredSchemes.contains(.sasl) { throw SecurityError("SASL is demanded, but \(reason)") }

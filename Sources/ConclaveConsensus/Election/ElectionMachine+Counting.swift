@@ -17,6 +17,14 @@ extension ElectionMachine {
         if notification.state == .looking, notification.round < round, configuration.isVoter(options.myID) {
             send(looking.proposal, round: round, state: .looking, to: server)
         }
+        // One that stands aside has not counted what was sent before it was looking either.
+        if notification.state == .looking, notification.round == round, notification.leader == Vote.none.leader,
+            configuration.isVoter(options.myID), !looking.told.contains(server)
+        {
+            looking.told.append(server)
+            phase = .looking(looking)
+            send(looking.proposal, round: round, state: .looking, to: server)
+        }
         guard isVoter(notification.leader), !greetings.isOfAnotherHistory(notification.leader) else { return }
         let ballot = Ballot(notification)
         switch notification.state {

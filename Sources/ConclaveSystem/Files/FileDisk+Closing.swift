@@ -20,7 +20,7 @@ extension FileDisk {
         let names = path.split(separator: "/")
         return names.indices.allSatisfy { last in
             var status = stat()
-            return stat("/" + names[...last].joined(separator: "/"), &status) == 0 && status.st_mode & S_IXOTH != 0
+            return stat("/" + names[...last].joined(separator: "/"), &status) == 0 && status.st_mode & 0o001 != 0
         }
     }
 }

@@ -23,6 +23,14 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == (leadersZxid == 9 ? .following : .looking))
     }
 
+    @Test("A server that joins the round and stands aside is told the proposal at once, and once")
+    mutating func joinerStandsAside() {
+        start(zxid: 7, epoch: 1, round: 6)
+        for _ in 0..<2 { hear(.looking, leader: .min, zxid: .min, round: 6, epoch: .min, from: 5) }
+        #expect(
+            machine.takeActions().count { if case .send(_, ServerID(rawValue: 5)) = $0 { true } else { false } } == 1)
+    }
+
     // MARK: A leader that needs this server
 
     @Test("A leader that lacks only this server gets it when nobody else was found for 200 ms")

@@ -46,8 +46,16 @@ struct GSS: @unchecked Sendable {
         // The mechanism's own words say more, where the general ones only say that something has failed.
         let unspecified: UInt32 = 13 << 16
         let texts = [status == unspecified ? "" : text(status, kind: 1), detail == 0 ? "" : text(detail, kind: 2)]
-        throw SecurityError("Kerberos: " + texts.filter { !$0.isEmpty }.joined(separator: ": ").prefix(1_000))
+        let start = Self.outages.contains(Int32(bitPattern: detail)) ? Self.outageStart : "Kerberos: "
+        throw SecurityError(start + texts.filter { !$0.isEmpty }.joined(separator: ": ").prefix(1_000))
     }
+
+    /// Whether a call has failed because no KDC has answered.
+    static func isOutage(_ error: SecurityError) -> Bool { error.description.hasPrefix(outageStart) }
+
+    private static let outageStart = "Kerberos is unavailable: "
+    /// `KRB5_KDC_UNREACH`, `KRB5_REALM_CANT_RESOLVE` and `KRB5KDC_ERR_SVC_UNAVAILABLE`.
+    private static let outages: [Int32] = [-1_765_328_228, -1_765_328_164, -1_765_328_355]
 
     private func text(_ code: UInt32, kind: Int32) -> String {
         var (detail, position, output) = (UInt32(0), UInt32(0), gss_bytes())

@@ -12,11 +12,6 @@ final class KerberosContext {
     private var credential: OpaquePointer?
     private var context: OpaquePointer?
 
-    /// Whether the last step has failed because no KDC has answered.
-    private(set) var hasMissedKDC = false
-
-    /// `KRB5_KDC_UNREACH`, `KRB5_REALM_CANT_RESOLVE` and `KRB5KDC_ERR_SVC_UNAVAILABLE`.
-    private static let outages: [Int32] = [-1_765_328_228, -1_765_328_164, -1_765_328_355]
     private static let (mutual, integrity, anonymous): (UInt32, UInt32, UInt32) = (2, 32, 64)
 
     /// A server's.
@@ -52,11 +47,10 @@ final class KerberosContext {
 
     func initiate(_ token: [UInt8]) throws(SecurityError) -> (bytes: [UInt8], goesOn: Bool) {
         var granted: UInt32 = 0
-        let step = try library.call(token) { detail, input, output in
-            defer { hasMissedKDC = Self.outages.contains(Int32(bitPattern: detail)) }
-            return functions.gss_init_sec_context(
-                &detail, credential, &context, service, functions.gss_mech_krb5, Self.mutual | Self.integrity, 0, nil,
-                &input, nil, &output, &granted, nil)
+        let step = try library.call(token) {
+            functions.gss_init_sec_context(
+                &$0, credential, &context, service, functions.gss_mech_krb5, Self.mutual | Self.integrity, 0, nil, &$1,
+                nil, &$2, &granted, nil)
         }
         guard step.goesOn || granted & Self.mutual != 0 else {
             throw SecurityError("Kerberos: mutual authentication of the server failed")

@@ -77,14 +77,9 @@ package final class KerberosConversation: @unchecked Sendable {
             stage = .awaitingProof(try KerberosContext(dialling: service, at: host, keytab: keytab))
             return try step([])
         case .awaitingProof(let context):
-            do {
-                let (answer, goesOn) = try context.initiate(token)
-                stage = goesOn ? .awaitingProof(context) : .awaitingOffer(context)
-                return .send(answer)
-            } catch {
-                guard context.hasMissedKDC else { throw error }
-                return .outage(error.description)
-            }
+            let (answer, goesOn) = try context.initiate(token)
+            stage = goesOn ? .awaitingProof(context) : .awaitingOffer(context)
+            return .send(answer)
         case .awaitingOffer(let context):
             let offer = try context.unwrap(token)
             guard offer.count == 4, offer[0] & 1 == 1 else {

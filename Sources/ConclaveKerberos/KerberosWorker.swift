@@ -27,7 +27,7 @@ package final class KerberosWorker: Sendable {
             guard state.isRunning else { return false }
             state.jobs.append {
                 do throws(SecurityError) { completion(try conversation.step(token)) } catch {
-                    completion(.failed(error.description))
+                    completion(GSS.isOutage(error) ? .outage(error.description) : .failed(error.description))
                 }
             }
             return true

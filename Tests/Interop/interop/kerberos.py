@@ -119,8 +119,8 @@ def check_outage():
             wait_until(is_member, "it joins", PATIENCE)
             realm.stop()
             found = run(conclave_tool(), "shell", "--server", f"localhost:{server.port}", "--connect-timeout", "7s", *login,
-                        "whoami", status=1)
-            expect("Cannot contact any KDC" in found and "AuthFailed" not in found, found)
+                        "whoami", status=3)
+            expect("Kerberos is unavailable" in found and "SASL with" not in found, found)
             # Its ticket has ended by now, and it needs one to come back.
             server.stop()
             server.start()

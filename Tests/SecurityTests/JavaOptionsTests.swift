@@ -58,6 +58,15 @@ struct JavaOptionsTests {
             configuration.security.requiredSchemes == [] && !configuration.security.audits && !configuration.skipsACL)
     }
 
+    @Test("A login file that the configuration replaces is named")
+    func replacedLoginFile() throws {
+        let login = try folder.write("login", #"Server { M required user_b="c"; };"#)
+        let (configuration, warnings) = try load(
+            "conclave.loginFile=" + login, "-Djava.security.auth.login.config=/other")
+        #expect(configuration.security.loginFile == login)
+        #expect(warnings.contains { $0.contains("SERVER_JVMFLAGS has no effect: conclave.loginFile counts") })
+    }
+
     @Test("One that cannot be used takes no other with it")
     func others() throws {
         let options =

@@ -51,6 +51,9 @@ package struct JavaOptions: Sendable {
         let path = { (value: String) in String(value.drop { $0 == "=" }) }
         if parser.configuration.security.loginFile == nil {
             parser.configuration.security.loginFile = serversLoginFile.map(path)
+        } else if serversLoginFile != nil {
+            let text = "-D\(Self.loginFile) in \(Self.variables[0]) has no effect: conclave.loginFile counts"
+            parser.reader.warn(parser.line(of: "conclave.loginFile"), text)
         }
         var entries: [Properties.Entry] = []
         for (index, option) in options.enumerated() {
@@ -64,6 +67,11 @@ package struct JavaOptions: Sendable {
                 entries.append(Properties.Entry(key: option.name, value: option.value, line: line))
             }
         }
+        take(entries, into: &parser)
+    }
+
+    /// Takes all entries if the configuration can be used with them, else as many as it can; the others are named.
+    private func take(_ entries: [Properties.Entry], into parser: inout ConfigurationParser) {
         var (taken, problems) = (parser, [Int: String]())
         func problem(with some: [Properties.Entry]) -> String? {
             taken = parser

@@ -35,6 +35,11 @@ extension Timetable {
     public func next(after moment: Date) -> Date? {
         next(afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
     }
+
+    /// The next so many due times after a moment; fewer if the year 10000 comes first.
+    public func next(_ count: Int, after moment: Date) -> [Date] {
+        next(count, afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
+    }
 }
 
 extension AgreementStatus {
@@ -100,6 +105,8 @@ extension Schedule.Run {
 extension Schedule.Status {
     /// ``nextMilliseconds`` as a date.
     public var nextDate: Date? { nextMilliseconds.map(Date.init(milliseconds:)) }
+    /// ``pausedMilliseconds`` as a date.
+    public var pausedDate: Date? { pausedMilliseconds.map(Date.init(milliseconds:)) }
 }
 
 extension ServiceInstance {

@@ -192,6 +192,16 @@ package enum RecipeLimits {
         beyond: "The oldest is forgotten.",
         reason: "They stand in one node, which is written three times for each run.")
 
+    package static let pauses = Limit(
+        "pauses of a schedule that no scheduler has dealt with", 100, .times,
+        beyond: "The call throws QuotaExceeded.",
+        reason: "They stand in one node until their due times are on record.")
+
+    package static let searchedNodes = Limit(
+        "nodes that are searched for schedules", 1_000_000, .nodes,
+        beyond: "The call throws QuotaExceeded: name a path further down.",
+        reason: "Each hundred cost one request.")
+
     package static let remark = Limit(
         "reason or identity in the record of a run or a change", 500, .bytes,
         beyond: "The rest is cut off.",
@@ -248,6 +258,10 @@ package enum RecipeLimits {
                 cachedNodes, cachedBytes, cachedAtOnce, readBatch, readBatchBytes, remembered, pendingDeletions,
                 brokenRounds, checkedMembers,
             ]
-        ), ("Schedules and agreements", [keptRuns, remark, clockReadingSeconds, participants, lateDecisionSeconds]),
+        ),
+        (
+            "Schedules and agreements",
+            [keptRuns, pauses, searchedNodes, remark, clockReadingSeconds, participants, lateDecisionSeconds]
+        ),
     ]
 }

@@ -46,7 +46,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
     ///   - change: every participant gets a copy; all copies together must fit into one request.
     ///   - id: the name of this change: not empty, without `/`.
     ///   - participants: their names, 1 to 100.
-    ///   - timeout: after so long without all votes the change is aborted.
+    ///   - timeout: after so long without all votes the change is aborted. A change that was proposed before keeps its own.
     /// - Throws: `operationTimeout` if no server has answered ten seconds after the timeout, `cancelled` and
     ///   `sessionExpired`: the change may go on. `nodeExists` if the id is that of another change; `badArguments`.
     public func propose(
@@ -94,6 +94,48 @@ public struct Agreement<Change: QueueItem>: Sendable {
             .map(\.text)
     }
 
+    /// The names that have served or were proposed to, and have not been forgotten.
+    package func participants() async throws -> [String] {
+        try await sessions.ask { client throws(ZooKeeperError) in try await client.childrenIfPresent(of: nodes.inboxes)
+        }
+    }
+
+    /// Who serves under a name, then who stands by.
+    public func processes(of participant: String) async throws -> [Contender] {
+        try nodes.check(participant, "the name of a participant")
+        return try await Contenders(sessions, at: nodes.lock(participant)).list()
+    }
+
+    // MARK: - Operators
+
+    /// Removes a change on whose decision nobody depends, such as one that was proposed to a mistyped name. Its id counts as new.
+    ///
+    /// Content if there is no such change. Wait until its coordinator has returned: one that repeats its proposal makes it anew.
+    ///
+    /// - Throws: `notEmpty` while it is open, or a participant that may have prepared has not carried it out.
+    public func forget(_ id: String) async throws {
+        try nodes.check(id, "the id of a change")
+        try await sessions.ask { client throws(ZooKeeperError) in
+            try await Forgetting(nodes: nodes, client: client).forget(id)
+        }
+    }
+
+    /// Frees a participant of the changes that it has not carried out: for a host that is retired, or a step that can never succeed.
+    ///
+    /// Those that are open are aborted. **It never learns the decisions**, unless it is at work on the change already: what it has
+    /// prepared is yours to commit or undo.
+    ///
+    /// - Parameters:
+    ///   - name: that of the participant.
+    ///   - id: only this change; `nil` for all.
+    public func forget(participant name: String, in id: String? = nil) async throws {
+        try nodes.check(name, "the name of a participant")
+        if let id { try nodes.check(id, "the id of a change") }
+        try await sessions.ask { client throws(ZooKeeperError) in
+            try await Forgetting(nodes: nodes, client: client).forget(participant: name, in: id)
+        }
+    }
+
     // MARK: - Participants
 
     /// Takes part in every change that is proposed to this name, beginning with those from before, until the task is cancelled.
@@ -103,16 +145,21 @@ public struct Agreement<Change: QueueItem>: Sendable {
     /// - Parameters:
     ///   - name: not empty, without `/`.
     ///   - participant: does the steps.
+    ///   - identity: what others see of this process, such as a host name.
+    ///   - timeLimit: after so long a step is cancelled, and counts as having thrown when it has returned.
     ///   - concurrency: how many changes it works on at a time, the oldest first.
     ///   - retries: the pauses before a `commit` or an `abort` that has thrown is called again.
     ///   - end: for graceful shutdown. When it returns or throws, the changes that have begun are finished and the call returns.
     /// - Throws: why the session is over if there is no other; `noAuth`; `badArguments`; what a step has thrown when
     ///   `retries` are used up.
     public func participate(
-        as name: String, _ participant: some AgreementParticipant<Change>, concurrency: Int = 64,
+        as name: String, _ participant: some AgreementParticipant<Change>, identity: String = "",
+        timeLimit: Duration? = nil, concurrency: Int = 64,
         retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
     ) async throws {
-        let role = ParticipantRole(name: name, concurrency: max(1, concurrency), retries: retries) { step, raw in
+        let role = ParticipantRole(
+            name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
+        ) { step, raw in
             // The reason would quote the data.
             guard let value = try? Change(queueBytes: raw.value) else { throw ParticipantRole.Unreadable() }
             let change = ProposedChange(id: raw.id, value: value, token: raw.token)
@@ -125,6 +172,16 @@ public struct Agreement<Change: QueueItem>: Sendable {
         }
         guard let end else { return try await role.serve(nodes, sessions, closing: OneShot()) }
         try await Duty.closing(at: end) { try await role.serve(nodes, sessions, closing: $0) }
+    }
+
+    /// The same without an identity and a time limit.
+    @_disfavoredOverload
+    public func participate(
+        as name: String, _ participant: some AgreementParticipant<Change>, concurrency: Int = 64,
+        retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
+    ) async throws {
+        try await participate(
+            as: name, participant, identity: "", concurrency: concurrency, retries: retries, until: end)
     }
 
     /// Works with the newest state of a change, through lost connections and sessions.

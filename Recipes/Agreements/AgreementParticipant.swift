@@ -17,7 +17,8 @@ public protocol AgreementParticipant<Change>: Sendable {
     /// Carries the change out, durably. Called until it has returned, and perhaps again after a crash.
     func commit(_ change: ProposedChange<Change>) async throws
 
-    /// Undoes whatever `prepare` has done, which may be a part or nothing. Called until it has returned, and perhaps again.
+    /// Undoes whatever `prepare` has done, which may be a part or nothing. Called until it has returned, and perhaps again; it is
+    /// not repeated after an error if nobody was asked to prepare.
     func abort(_ change: ProposedChange<Change>) async throws
 }
 

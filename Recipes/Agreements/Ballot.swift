@@ -75,7 +75,7 @@ struct Ballot: Sendable {
         while true {
             var record = reading.record
             if let decision = record.decision { return decision }
-            record.reason = if let reason { reason.asRemark } else { try await lateness(record).asRemark }
+            record.reason = if let reason { reason.asRemark } else { try await lateness(reading).asRemark }
             record.phase = .aborted
             do {
                 try await client.setData(at: path, to: record.bytes, version: reading.stat.version)
@@ -89,11 +89,37 @@ struct Ballot: Sendable {
         }
     }
 
-    private func lateness(_ record: ChangeRecord) async throws(ZooKeeperError) -> String {
-        let late = try await withoutVote(record).joined(separator: ", ")
-        let what =
-            late.isEmpty ? "it was not decided" : late + " did not " + (record.phase == .asking ? "answer" : "prepare")
-        return "\(what) within \(record.timeout) ms"
+    private func lateness(_ reading: Reading) async throws(ZooKeeperError) -> String {
+        let record = reading.record
+        let late = try await withoutVote(record)
+        let verb = record.phase == .asking ? "answer" : "prepare"
+        let what = late.isEmpty ? "it was not decided" : "\(late.joined(separator: ", ")) did not \(verb)"
+        var reason = "\(what) within \(record.timeout) ms"
+        // It is only a remark: a change is aborted on time without it.
+        if record.phase == .asking, let name = late.first, let step = try? await stuckStep(of: name, before: reading) {
+            reason += "; \(name) has not finished \(step)"
+        }
+        return reason
+    }
+
+    /// The step that a participant which serves owes to the oldest change before this one.
+    private func stuckStep(of name: String, before reading: Reading) async throws(ZooKeeperError) -> String? {
+        let ids = try await client.children(of: nodes.inbox(name)).names.filter { !$0.isSameNode(as: id) }
+        // In a long inbox the participant is behind, and each change that times out would read all of it.
+        guard (1...RecipeLimits.readBatch.value).contains(ids.count),
+            try await !client.childrenIfPresent(of: nodes.lock(name)).isEmpty
+        else { return nil }
+        let changes = zip(ids, try await client.dataOfMany(ids.map(nodes.change))).compactMap { id, node in
+            node.flatMap { try? Reading($0, at: id) }.map { (id: id, reading: $0) }
+        }
+        guard let oldest = changes.min(by: { $0.reading.stat.czxid < $1.reading.stat.czxid }),
+            oldest.reading.stat.czxid < reading.stat.czxid
+        else { return nil }
+        return switch oldest.reading.record.phase {
+        case .asking, .preparing: "the change \(oldest.id), which is open"
+        case .committed: "the commit of \(oldest.id)"
+        case .aborted: "the abort of \(oldest.id)"
+        }
     }
 
     private func withoutVote(_ record: ChangeRecord) async throws(ZooKeeperError) -> [String] {

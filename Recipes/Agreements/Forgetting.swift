@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Removes the oldest changes beyond the history, if nobody depends on their decisions any more.
+/// Removes changes if nobody depends on their decisions any more: the oldest beyond the history, and what operators name.
 struct Forgetting: Sendable {
     let nodes: AgreementNodes
     let client: ZooKeeperClient
@@ -15,6 +15,55 @@ struct Forgetting: Sendable {
         }
         // Fails if somebody else does the same, or the connection is lost. The next one goes on.
         try? await run()
+    }
+
+    /// Removes one change now. Can be repeated.
+    func forget(_ id: String) async throws(ZooKeeperError) {
+        let ballot = Ballot(nodes, id, client)
+        try await client.sync(nodes.path)
+        for round in 1... {
+            guard let node = try await client.dataIfPresent(at: ballot.path) else { return }
+            let reading = try Ballot.Reading(node, at: ballot.path)
+            guard reading.record.decision != nil else {
+                throw ZooKeeperError(.notEmpty, path: ballot.path, message: "the change is open; abort it first")
+            }
+            let names = try await ballot.status().waitingFor
+            guard names.isEmpty || reading.isAbortedEarly else {
+                let who = names.joined(separator: ", ")
+                throw ZooKeeperError(
+                    .notEmpty, path: ballot.path,
+                    message:
+                        "the change is \(reading.record.phase.rawValue), and not yet carried out by \(who.visible())")
+            }
+            do throws(ZooKeeperError) {
+                try await client.transaction(try await removal(id, reading, unfinishedBy: names))
+                return
+            } catch {
+                // A participant has finished meanwhile.
+                guard error.code == .noNode, round < RecipeLimits.attempts.value else { throw error }
+            }
+        }
+    }
+
+    /// Empties a participant's inbox, or takes one change out of it. Can be repeated.
+    func forget(participant name: String, in only: String?) async throws(ZooKeeperError) {
+        try await client.sync(nodes.path)
+        for id in try await client.childrenIfPresent(of: nodes.inbox(name)) where only?.isSameNode(as: id) ?? true {
+            do {
+                try await Ballot(nodes, id, client).abort(because: "\(name) was forgotten")
+            } catch {
+                // An entry whose change is gone or damaged is what its participant has set aside.
+                guard error.code == .noNode || error.code == .dataInconsistency else { throw error }
+            }
+            try await client.deleteIfPresent(nodes.entry(of: name, for: id))
+        }
+        guard only == nil else { return }
+        do {
+            try await client.deleteIfPresent(nodes.inbox(name))
+        } catch {
+            // Something new has been proposed to it.
+            guard error.code == .notEmpty else { throw error }
+        }
     }
 
     private func run() async throws(ZooKeeperError) {

@@ -15,19 +15,19 @@ struct ParticipantRole: Sendable {
 
     private enum Event: Sendable {
         case inboxChanged
-        case finished(NodeName)
-        /// Nothing can be done about a change; it is left in the inbox.
-        case setAside
+        case ended(NodeName, Participation.End)
     }
 
     let name: String
+    let identity: String
+    let timeLimit: Duration?
     let concurrency: Int
     let retries: RestartPolicy
     let perform: @Sendable (Step, ProposedChange<[UInt8]>) async throws -> Void
 
     func serve(_ nodes: AgreementNodes, _ sessions: any SessionSource, closing: OneShot<Void>) async throws {
         try nodes.check(name, "the name of a participant")
-        let rivals = Contenders(sessions, at: nodes.lock(name), identity: "", acl: nodes.acl)
+        let rivals = Contenders(sessions, at: nodes.lock(name), identity: identity, acl: nodes.acl)
         try await Duty.serve(among: rivals, as: AgreementNodes.recipe, until: closing) { hold in
             try await follow(nodes, hold, closing)
         }
@@ -40,10 +40,11 @@ struct ParticipantRole: Sendable {
             var (running, isStale) = (0, true)
             while true {
                 try Task.checkCancellation()
+                var isFresh = false
                 // A long inbox is listed once, not again for each change that leaves it.
                 if isStale, waiting.isEmpty, closing.value == nil {
                     let (found, watch) = try await look(nodes, hold, without: begun)
-                    (waiting, isStale) = (found, false)
+                    (waiting, isStale, isFresh) = (found, false, true)
                     group.addTask {
                         _ = try await Duty.unless(closing) { try await watch.fired() }
                         return .inboxChanged
@@ -52,11 +53,17 @@ struct ParticipantRole: Sendable {
                 while running < concurrency, closing.value == nil, let next = waiting.popLast() {
                     begun.insert(NodeName(next.id))
                     running += 1
-                    group.addTask { try await next.run() ? .finished(NodeName(next.id)) : .setAside }
+                    group.addTask { [isFresh] in .ended(NodeName(next.id), try await next.run(isFresh: isFresh)) }
                 }
                 guard let event = try await group.next() else { return }
-                if case .inboxChanged = event { isStale = true } else { running -= 1 }
-                if case .finished(let id) = event { begun.remove(id) }
+                guard case .ended(let id, let end) = event else {
+                    isStale = true
+                    continue
+                }
+                running -= 1
+                if end != .setAside { begun.remove(id) }
+                // Its id may have been proposed anew meanwhile, and been passed over.
+                if end == .forgotten { isStale = true }
             }
         }
     }

@@ -4,6 +4,14 @@ import ConclaveSystem
 
 /// One participant's part in one change: it votes while it waits for the decision, and then carries that out.
 struct Participation: Sendable {
+    enum End: Sendable {
+        case carriedOut
+        /// Its entry has gone from the inbox.
+        case forgotten
+        /// The node of the change is missing or cannot be read, and the decision is never guessed. It stays in the inbox.
+        case setAside
+    }
+
     let role: ParticipantRole
     let nodes: AgreementNodes
     let hold: Hold
@@ -15,20 +23,21 @@ struct Participation: Sendable {
     private var ballot: Ballot { Ballot(nodes, id, client) }
     private var entryPath: String { nodes.entry(of: role.name, for: id) }
 
-    /// - Returns: `false` if the node of the change is missing or cannot be read. The decision is never guessed.
-    func run() async throws -> Bool {
+    /// - Parameter isFresh: whether the entry has just been read. One that has waited for its turn may have been forgotten.
+    func run(isFresh: Bool) async throws -> End {
+        if !isFresh, try await isForgotten() { return .forgotten }
         let attempt = Attempt(client, nodes.path)
         let reading: Ballot.Reading
         do {
             reading = try await decide()
         } catch let error as ZooKeeperError where [.noNode, .noAuth, .dataInconsistency].contains(error.code) {
             // Both go together when a change is forgotten that nobody has prepared.
-            let stat = try await attempt.repeating { () throws(ZooKeeperError) in try await client.exists(entryPath) }
-            guard stat?.czxid == entry.stat.czxid else { return true }
+            if try await isForgotten() { return .forgotten }
             tell("its decision cannot be known: \(error)")
-            return false
+            return .setAside
         }
-        try await carryOut(reading)
+        guard try await carryOut(reading) else { return .forgotten }
+        var end = End.carriedOut
         do {
             _ = try await attempt.repeating { () throws(ZooKeeperError) in
                 try await hold.guarded([.check(ballot.path, version: reading.stat.version), .delete(entryPath)])
@@ -36,9 +45,16 @@ struct Participation: Sendable {
         } catch {
             // Deleted by a request whose answer was lost, or forgotten.
             guard error.code == .noNode || error.code == .badVersion else { throw error }
+            end = .forgotten
         }
         await Forgetting(nodes: nodes, client: client).nowAndThen(among: reading.record.participants.count)
-        return true
+        return end
+    }
+
+    private func isForgotten() async throws(ZooKeeperError) -> Bool {
+        try await Attempt(client, nodes.path).repeating { () throws(ZooKeeperError) in
+            try await client.exists(entryPath)?.czxid != entry.stat.czxid
+        }
     }
 
     // MARK: Until the decision
@@ -101,27 +117,35 @@ struct Participation: Sendable {
 
     // MARK: After it
 
-    private func carryOut(_ reading: Ballot.Reading) async throws {
+    /// - Returns: `false` if an operator has freed the participant of it.
+    private func carryOut(_ reading: Ballot.Reading) async throws -> Bool {
         let step: ParticipantRole.Step = reading.record.phase == .committed ? .commit : .abort
         for failures in 1... {
             do {
-                return try await perform(step)
+                try await perform(step)
+                break
             } catch is ParticipantRole.Unreadable where reading.isAbortedEarly {
-                return
+                break
             } catch {
                 guard !Task.isCancelled, hold.isLive else { throw error }
                 tell("\(step.rawValue) of \(role.name), attempt \(failures): \(error)")
+                // Nobody has prepared, so there is nothing to undo, and later changes need not wait for it.
+                if reading.isAbortedEarly { break }
                 guard let pause = role.retries.pause(after: failures) else { throw error }
                 try await client.runtime.sleep(for: pause)
+                if try await isForgotten() { return false }
             }
         }
+        return true
     }
 
     private func perform(_ step: ParticipantRole.Step) async throws {
         try Task.checkCancellation()
         try hold.confirm()
         try await client.within(RecipeStep(.init(rawValue: step.rawValue), of: AgreementNodes.recipe, at: nodes.path)) {
-            try await role.perform(step, ProposedChange(id: id, value: entry.bytes, token: hold.token))
+            try await TimeLimit.run(role.timeLimit, on: client.runtime) {
+                try await role.perform(step, ProposedChange(id: id, value: entry.bytes, token: hold.token))
+            }
         }
     }
 

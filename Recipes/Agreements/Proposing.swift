@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 
 /// The coordinator's part: one transaction that hands the change to all participants, then only waiting.
 struct Proposing: Sendable {
@@ -32,11 +33,17 @@ struct Proposing: Sendable {
 
     func run(_ sessions: any SessionSource) async throws -> AgreementDecision {
         let runtime = sessions.runtime
-        let end = runtime.now.advanced(byMilliseconds: record.timeout)
+        let start = runtime.now
+        let end = start.advanced(byMilliseconds: record.timeout)
+        // A change that was proposed before keeps its timeout.
+        let ownEnd = OneShot<Instant>()
         let result = await Scope.run {
             try await Attempt.run(sessions, at: path, acl: nodes.acl, afterLoss: .beginsAnew) {
                 attempt throws(ZooKeeperError) in
-                try await attempt.repeating { () throws(ZooKeeperError) in try await publish(attempt, end) }
+                let timeout = try await attempt.repeating { () throws(ZooKeeperError) in try await publish(attempt, end)
+                }
+                let end = start.advanced(byMilliseconds: timeout)
+                ownEnd.fire(end)
                 let (decision, reading) = try await Ballot(nodes, id, attempt.client).decision(by: end)
                 // It may be that no participant is there to do it.
                 if reading.isAbortedEarly {
@@ -47,6 +54,9 @@ struct Proposing: Sendable {
         } until: { () async throws(CancellationError) in
             // One after the other: a process that has stood still gets its time to ask too.
             try await runtime.sleep(until: end)
+            try await runtime.sleep(for: RecipeLimits.lateDecision)
+            guard let later = ownEnd.value, later > end else { return true }
+            try await runtime.sleep(until: later)
             try await runtime.sleep(for: RecipeLimits.lateDecision)
             return true
         }
@@ -60,7 +70,9 @@ struct Proposing: Sendable {
     }
 
     /// Content if this very change is there already.
-    private func publish(_ attempt: Attempt, _ end: Instant) async throws(ZooKeeperError) {
+    ///
+    /// - Returns: its timeout in milliseconds.
+    private func publish(_ attempt: Attempt, _ end: Instant) async throws(ZooKeeperError) -> Int64 {
         let client = attempt.client
         // So late an earlier try may have been performed, carried out and forgotten: it must not be made again.
         guard client.runtime.now < end.advanced(by: RecipeLimits.lateDecision) else {
@@ -74,7 +86,7 @@ struct Proposing: Sendable {
         while true {
             do {
                 try await client.transaction([.create(path, record.bytes, acl: nodes.acl)] + entries)
-                return
+                return record.timeout
             } catch {
                 if error.code == .nodeExists, error.path == path { return try await compare(client) }
                 guard error.code == .noNode, let parent = NodePath(error.path ?? "/").parent else { throw error }
@@ -83,11 +95,12 @@ struct Proposing: Sendable {
         }
     }
 
-    private func compare(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
+    private func compare(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int64 {
         let found = try await Ballot(nodes, id, client).read().record
         guard found.checksum == record.checksum, Set(names: found.participants) == Set(names: record.participants)
         else {
             throw ZooKeeperError(.nodeExists, path: path, message: "another change has this id")
         }
+        return found.timeout
     }
 }

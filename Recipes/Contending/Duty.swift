@@ -6,14 +6,16 @@ import ConclaveSystem
 enum Duty {
     /// Does the work whenever this process holds the lock. Returns when the task is cancelled, or after `closing`.
     ///
-    /// - Parameter work: is cancelled when the hold is lost; returns by itself after `closing`.
+    /// - Parameters:
+    ///   - standingBy: runs beside each wait for the lock, and is cancelled with it.
+    ///   - work: is cancelled when the hold is lost; returns by itself after `closing`, or to let the next one serve.
     /// - Throws: what the work throws for another reason than a loss; why there is no session.
     static func serve(
         among contenders: Contenders, as recipe: String, until closing: OneShot<Void>,
-        _ work: (Hold) async throws -> Void
+        standingBy: (@Sendable () async -> Void)? = nil, _ work: (Hold) async throws -> Void
     ) async throws {
         while closing.value == nil, !Task.isCancelled {
-            let granted = try await unless(closing) {
+            let granted = try await unless(closing, beside: standingBy) {
                 try await contenders.acquire(.lock, patience: .wait, deadline: .never, as: recipe)
             }
             guard case let hold?? = granted else { return }
@@ -25,12 +27,15 @@ enum Duty {
 
     /// Waits for something; `nil` if `closing` or the task's cancellation came first.
     static func unless<R, Failure: Error>(
-        _ closing: OneShot<Void>, _ wait: () async throws(Failure) -> R
+        _ closing: OneShot<Void>, beside companion: (@Sendable () async -> Void)? = nil,
+        _ wait: () async throws(Failure) -> R
     ) async throws(Failure) -> R? {
-        let result = await Scope.run(wait) { () async throws(CancellationError) in
-            try await closing.wait()
-            return true
-        }
+        let result = await Scope.run(
+            wait,
+            until: { () async throws(CancellationError) in
+                try await closing.wait()
+                return true
+            }, beside: companion)
         if case .failure = result, Task.isCancelled || closing.value != nil { return nil }
         return try result.get()
     }

@@ -2,6 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
+package enum QueueClaiming {
+    /// Whether an item that is too large to be claimed makes the call throw `badArguments`, for a caller that then takes it.
+    @TaskLocal package static var refusesLargeItems = false
+}
+
 extension QueueCore {
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ patience: QueuePatience) async throws(ZooKeeperError) -> [Item]? {
@@ -81,7 +86,7 @@ extension QueueCore {
                 if let zxid { return QueueDelivery(got, claimed: zxid, core: self) }
             } catch {
                 // Another library's item that leaves no room for the claim: it can only be taken.
-                guard error.code == .badArguments else { throw error }
+                guard error.code == .badArguments, !QueueClaiming.refusesLargeItems else { throw error }
                 state.withLock { $0.window.passOver(got.candidate) }
             }
         }

@@ -18,7 +18,8 @@ struct CronExpression: Hashable, Sendable {
         let words = try Self.spelledOut(text.lowercased()).split(separator: " ")
         guard words.count == 5 || words.count == 6 else {
             throw TimetableProblem(
-                "it has \(words.count) of the 5 fields minute, hour, day, month and weekday (6 with seconds in front)")
+                "it has \(words.count)\(words.count < 5 ? " of" : " fields, not") the 5 fields minute, hour, day, month and weekday "
+                    + "(6 with seconds in front)")
         }
         let fields = words.count == 5 ? ["0"] + words : words
         seconds = try CronField(fields[0], .second)
@@ -42,7 +43,7 @@ struct CronExpression: Hashable, Sendable {
         case "@daily", "@midnight": "0 0 * * *"
         case "@hourly": "0 * * * *"
         case _ where text.hasPrefix("@"):
-            throw TimetableProblem("the short forms are @yearly, @monthly, @weekly, @daily and @hourly")
+            throw TimetableProblem("the short forms are @yearly, @monthly, @weekly, @daily, @hourly and @every TIME")
         default: text
         }
     }

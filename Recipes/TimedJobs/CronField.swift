@@ -19,8 +19,10 @@ struct CronField: Hashable, Sendable {
         var names: [Substring] {
             switch self {
             case .second, .minute, .hour, .day: []
-            case .month: "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
-            case .weekday: "sun mon tue wed thu fri sat".split(separator: " ")
+            case .month:
+                "january february march april may june july august september october november december".split(
+                    separator: " ")
+            case .weekday: "sunday monday tuesday wednesday thursday friday saturday".split(separator: " ")
             }
         }
     }
@@ -79,9 +81,11 @@ struct CronField: Hashable, Sendable {
 
     private static func number(_ text: Substring, _ kind: Kind) throws(TimetableProblem) -> Int {
         let (range, names) = (kind.range, kind.names)
-        if let index = names.firstIndex(of: text) { return range.lowerBound + index }
+        if let index = names.firstIndex(where: { text.count >= 3 && $0.hasPrefix(text) }) {
+            return range.lowerBound + index
+        }
         if let number = Int(text), range.contains(number) { return number }
-        let byName = names.first.map { " or a name such as \($0)" } ?? ""
+        let byName = names.first.map { " or a name such as \($0.prefix(3))" } ?? ""
         throw TimetableProblem(
             "the \(kind.rawValue) must be from \(range.lowerBound) to \(range.upperBound)\(byName), not \"\(text)\"")
     }

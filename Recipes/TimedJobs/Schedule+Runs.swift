@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import ConclaveSystem
 
 extension Schedule {
     /// One run, as the job sees it. Times are milliseconds since 1970.
@@ -12,8 +13,12 @@ extension Schedule {
         public let attempt: Int
         /// Above the tokens of all earlier runs. Send it along with every effect; see ``FencingToken``.
         public let token: FencingToken
+        /// Whether it was asked for with ``Schedule/runNow()``. Its due time is the time of that call.
+        public let isManual: Bool
 
         package let hold: Hold
+        /// Fired when the time limit is over, before the job is cancelled.
+        package let expiry = OneShot<Void>()
         /// Holds as long as this run is the present one.
         let check: WriteOperation
 
@@ -44,7 +49,7 @@ extension Schedule {
         case running
         /// The job has returned.
         case succeeded
-        /// The job has thrown.
+        /// The job has thrown, or has exceeded its time limit.
         case failed
         /// The scheduler died, was cancelled or lost its duty. The job may have done nothing, a part or everything.
         case interrupted
@@ -64,7 +69,7 @@ extension Schedule {
         public let identity: String
         /// What became of it.
         public internal(set) var outcome: Outcome
-        /// What the job has thrown, or why the times were skipped.
+        /// What the job has thrown, why the times were skipped, or why an interrupted run is not repeated.
         public internal(set) var reason: String?
         /// That of the run.
         public internal(set) var token: FencingToken?
@@ -72,19 +77,25 @@ extension Schedule {
         public internal(set) var startedMilliseconds: Int64?
         /// When the job ended, if that is known.
         public internal(set) var endedMilliseconds: Int64?
+        /// The number of a run that was asked for.
+        package internal(set) var request: Int?
+
+        /// Whether it was asked for with ``Schedule/runNow()``, and stands for no time of the timetable.
+        public var isManual: Bool { request != nil }
 
         private enum CodingKeys: String, CodingKey {
             case firstDueMilliseconds = "first"
             case dueMilliseconds = "due"
             case startedMilliseconds = "started"
             case endedMilliseconds = "ended"
-            case attempt, identity, outcome, reason, token
+            case attempt, identity, outcome, reason, token, request
         }
     }
 
     /// Where a schedule stands.
     public struct Status: Sendable {
-        /// That of the last scheduler on duty, as ``Timetable/description`` writes it.
+        /// The one that applies, as ``Timetable/description`` writes it: that of the last scheduler on duty, once the times
+        /// that were missed under an earlier one are dealt with.
         public let timetable: String
         /// The first due time that nobody has dealt with, in milliseconds since 1970: in the past if the job is overdue.
         public let nextMilliseconds: Int64?
@@ -92,5 +103,39 @@ extension Schedule {
         public let runs: [Record]
         /// Who is on duty, then who stands by.
         public let schedulers: [Contender]
+        /// When the present pause began; `nil` if the schedule is not paused.
+        public let pausedMilliseconds: Int64?
+        /// Whether a run has been asked for and has not begun.
+        public let isRunRequested: Bool
+        /// Whether the last scheduler on duty knows of pauses and requests. Those of earlier releases do not.
+        package let isControlled: Bool
+        /// When this was read, by this machine's clock.
+        package let readMilliseconds: Int64
+        private let resumedMilliseconds: Int64?
+
+        init(_ state: ScheduleState, _ control: ScheduleControl, schedulers: [Contender], at now: Int64) {
+            timetable = state.timetable
+            nextMilliseconds = state.next
+            runs = state.runs
+            self.schedulers = schedulers
+            pausedMilliseconds = control.pausedSince
+            isRunRequested = control.requested != nil
+            isControlled = state.controlled == true
+            readMilliseconds = now
+            resumedMilliseconds = control.resumed
+        }
+
+        /// Whether a due time has waited for more than so long: nobody is on duty, or the last run has not ended. A pause
+        /// does not count. Judged by this machine's clock, when the status was read.
+        public func isOverdue(by tolerance: Duration = .seconds(60)) -> Bool {
+            guard pausedMilliseconds == nil, let nextMilliseconds else { return false }
+            return .milliseconds(readMilliseconds - max(nextMilliseconds, resumedMilliseconds ?? 0)) > tolerance
+        }
+
+        /// The last run that is over, if it has failed, was interrupted, or was skipped because it was too late.
+        public var lastFailure: Record? {
+            let last = runs.last { $0.outcome != .running && ($0.outcome != .skipped || $0.isSkipped(because: .late)) }
+            return last?.outcome == .succeeded ? nil : last
+        }
     }
 }

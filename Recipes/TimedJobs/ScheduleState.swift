@@ -8,6 +8,8 @@ package struct ScheduleRules: Sendable {
     let overrun: Schedule.Overrun
     let attempts: Int
     let identity: String
+    /// The timetable that the state names, if that is another one and can be read here.
+    package var former: Timetable?
 
     package init(
         _ timetable: Timetable, missed: Schedule.Missed, overrun: Schedule.Overrun, attempts: Int, identity: String
@@ -18,13 +20,39 @@ package struct ScheduleRules: Sendable {
         self.attempts = attempts
         self.identity = identity.asRemark
     }
+
+    /// How many milliseconds late a run may begin.
+    var lateLimit: Int64 {
+        switch missed {
+        case .join: Timetable.times.upperBound
+        case .catchUp(let limit), .skip(let limit): min(max(0, limit.wholeMilliseconds), Timetable.times.upperBound)
+        }
+    }
 }
 
 /// The node of a schedule, and every decision about it: what runs, what is joined, what is skipped.
 ///
 /// Times are milliseconds since 1970 by the ensemble's clock.
 package struct ScheduleState: Equatable, NodeRecord {
+    /// Why due times get no run.
+    enum Reason: String {
+        case late = "too late"
+        case overrun = "the job still ran"
+        case paused
+        case lateAttempt = "too late for another attempt"
+    }
+
+    /// So many milliseconds are no lateness for a scheduler that was waiting: it has to wake, and to read the clock.
+    private static let wakingTime: Int64 = 1_000
+    /// So many stretches are skipped in one step at most, so that every record is written before it is forgotten.
+    private static let stretchesAtOnce = 3
+
+    /// The one that ``next`` belongs to.
     package private(set) var timetable = ""
+    /// When a scheduler came with another timetable. The times of ``timetable`` up to then are still owed.
+    package private(set) var changed: Int64?
+    /// Whether its last writer heeds ``ScheduleControl``. Earlier releases drop the key.
+    package private(set) var controlled: Bool?
     /// No time up to this one is due any more.
     package private(set) var done: Int64
     /// The first due time after that.
@@ -43,38 +71,62 @@ package struct ScheduleState: Equatable, NodeRecord {
         let times: [Int64] = runs.flatMap {
             [$0.firstDueMilliseconds, $0.dueMilliseconds, $0.startedMilliseconds ?? 0, $0.endedMilliseconds ?? 0]
         }
-        return (times + [done, next ?? 0]).allSatisfy { Timetable.times.contains($0) }
+        return (times + [done, next ?? 0, changed ?? 0]).allSatisfy { Timetable.times.contains($0) }
+    }
+
+    /// A scheduler begins its duty.
+    package mutating func takeOver() {
+        end(.interrupted)
+        controlled = true
     }
 
     /// Deals with what is due.
     ///
-    /// - Returns: the run that begins when this state has been written; `nil` if nothing is to do until ``next``.
-    package mutating func advance(to now: Int64, _ rules: ScheduleRules) -> Schedule.Record? {
-        if timetable != rules.timetable.description {
-            // Times of a new timetable were not missed while the old one was kept.
-            if let next { done = max(done, min(now, next - 1)) }
-            timetable = rules.timetable.description
-        }
-        next = rules.timetable.next(afterMilliseconds: done)
+    /// - Parameter hasWaited: whether the scheduler was there before the next time came.
+    /// - Returns: the run that begins when this state has been written; `nil` if there is none now.
+    package mutating func advance(
+        to now: Int64, _ rules: ScheduleRules, _ control: ScheduleControl = .init(), hasWaited: Bool = false
+    ) -> Schedule.Record? {
+        compareTimetables(at: now, rules)
         let last = runs.last
-        if let last, last.outcome == .interrupted, last.attempt < rules.attempts {
-            return add(last.firstDueMilliseconds, last.dueMilliseconds, attempt: last.attempt + 1, rules)
+        if let last, last.outcome == .interrupted, last.reason == nil, last.attempt < rules.attempts {
+            if now - last.dueMilliseconds <= rules.lateLimit {
+                // Nothing may be recorded before the attempt, so a run that is asked for brings it forward.
+                guard control.pausedSince == nil || last.isManual || control.requested != nil else { return nil }
+                let times = min(last.firstDueMilliseconds, last.dueMilliseconds)...last.dueMilliseconds
+                return add(times, attempt: last.attempt + 1, request: last.request, rules)
+            }
+            runs[runs.count - 1].reason = Reason.lateAttempt.rawValue
         }
-        let end = min(now, last?.endedMilliseconds ?? 0)
+        // What the last run has delayed is late only from the end of that run.
+        let end = min(now, runs.last { $0.endedMilliseconds != nil }?.endedMilliseconds ?? 0)
         if rules.overrun == .skip, let next, let start = last?.startedMilliseconds, next > start {
-            skip(through: end, "the job still ran", rules)
+            skip(through: end, .overrun, rules)
         }
-        guard let oldest = next, oldest <= now else { return nil }
-        let newest = rules.timetable.last(in: oldest...now)
-        switch rules.missed {
-        case .join: return add(oldest, newest, attempt: 1, rules)
-        case .catchUp(let limit): skip(through: now - max(0, limit.wholeMilliseconds) - 1, "too late", rules)
-        case .skip(let limit):
-            // A time that the last run has delayed is late only from the end of that run.
-            skip(through: now - max(newest, end) > limit.wholeMilliseconds ? newest : newest - 1, "too late", rules)
+        if let asked = control.requested {
+            if now - max(asked, end) <= max(rules.lateLimit, Self.wakingTime) {
+                return add(asked...asked, attempt: 1, request: control.requests, rules)
+            }
+            _ = add(asked...asked, attempt: 0, reason: .late, request: control.requests, rules)
         }
-        guard let due = next, due <= now else { return nil }
-        return add(due, due, attempt: 1, rules)
+        let limit = max(rules.lateLimit, hasWaited ? Self.wakingTime : 0)
+        for _ in 0..<Self.stretchesAtOnce {
+            guard let oldest = next, oldest <= now else { break }
+            if let pauseEnd = control.endOfPause(around: oldest) {
+                skip(through: min(now, pauseEnd), .paused, rules)
+                continue
+            }
+            // What was missed before a pause waits for its end.
+            guard control.pausedSince == nil else { break }
+            let newest = lastDue(in: oldest...min(now, control.lastMoment(beforePauseAfter: oldest)), rules)
+            switch rules.missed {
+            case .join: return add(oldest...newest, attempt: 1, rules)
+            case .catchUp: skip(through: min(newest, now - limit - 1), .late, rules)
+            case .skip: skip(through: now - max(newest, end) > limit ? newest : newest - 1, .late, rules)
+            }
+            if let due = next, due <= newest { return add(due...due, attempt: 1, rules) }
+        }
+        return nil
     }
 
     /// Notes what only the write that claimed the present run can tell: its time and its zxid.
@@ -94,20 +146,63 @@ package struct ScheduleState: Equatable, NodeRecord {
 
     private var running: Int? { runs.last?.outcome == .running ? runs.count - 1 : nil }
 
-    private mutating func skip(through end: Int64, _ reason: String, _ rules: ScheduleRules) {
-        guard let next, next <= end else { return }
-        _ = add(next, rules.timetable.last(in: next...end), attempt: 0, reason: reason, rules)
+    /// Another timetable applies from now on: its earlier times were never due, and those of the former one were.
+    private mutating func compareTimetables(at now: Int64, _ rules: ScheduleRules) {
+        guard timetable != rules.timetable.description, let next else {
+            changed = nil
+            return findNext(rules)
+        }
+        let moment = changed ?? now
+        changed = moment
+        if next <= done || next > moment { findNext(rules) }
     }
 
+    private mutating func findNext(_ rules: ScheduleRules) {
+        if let changed, let owed = rules.former?.next(afterMilliseconds: done), owed <= changed {
+            next = owed
+            return
+        }
+        (timetable, done, changed) = (rules.timetable.description, max(done, changed ?? done), nil)
+        next = rules.timetable.next(afterMilliseconds: done)
+    }
+
+    /// The last due time of a stretch that begins with one, by the timetable of that one.
+    private func lastDue(in stretch: ClosedRange<Int64>, _ rules: ScheduleRules) -> Int64 {
+        guard let changed else { return rules.timetable.last(in: stretch) }
+        return rules.former?.last(in: stretch.lowerBound...min(changed, stretch.upperBound)) ?? stretch.lowerBound
+    }
+
+    private mutating func skip(through end: Int64, _ reason: Reason, _ rules: ScheduleRules) {
+        // Twice if the timetable changes on the way.
+        while let next, next <= end {
+            var first = next
+            // A long pause is one record, and leaves the runs before it to be seen.
+            if reason == .paused, let last = runs.last, last.isSkipped(because: .paused) {
+                first = min(first, runs.removeLast().firstDueMilliseconds)
+            }
+            _ = add(first...lastDue(in: next...end, rules), attempt: 0, reason: reason, rules)
+        }
+    }
+
+    /// - Parameter request: the number of a run that was asked for, which is no time of the timetable.
     private mutating func add(
-        _ first: Int64, _ due: Int64, attempt: Int, reason: String? = nil, _ rules: ScheduleRules
+        _ times: ClosedRange<Int64>, attempt: Int, reason: Reason? = nil, request: Int? = nil, _ rules: ScheduleRules
     ) -> Schedule.Record {
         let record = Schedule.Record(
-            firstDueMilliseconds: first, dueMilliseconds: due, attempt: attempt, identity: rules.identity,
-            outcome: reason == nil ? .running : .skipped, reason: reason)
+            firstDueMilliseconds: times.lowerBound, dueMilliseconds: times.upperBound, attempt: attempt,
+            identity: rules.identity, outcome: reason == nil ? .running : .skipped, reason: reason?.rawValue,
+            request: request)
         runs = runs.suffix(RecipeLimits.keptRuns.value - 1) + [record]
-        done = max(done, due)
-        next = rules.timetable.next(afterMilliseconds: done)
+        if request == nil, attempt <= 1 {
+            done = max(done, times.upperBound)
+            findNext(rules)
+        }
         return record
+    }
+}
+
+extension Schedule.Record {
+    func isSkipped(because reason: ScheduleState.Reason) -> Bool {
+        outcome == .skipped && self.reason == reason.rawValue
     }
 }

@@ -26,17 +26,40 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
     /// The times of a cron expression; <doc:CronSchedules> has its form.
     ///
     /// - Parameters:
-    ///   - expression: minute, hour, day, month and weekday, with seconds in front if you like.
+    ///   - expression: minute, hour, day, month and weekday, with seconds in front if you like. It may name its zone, after
+    ///     `CRON_TZ=` in front or as its last word. Every ``description`` is taken, so `@every 90s` too.
     ///   - timeZone: a name of the system's database, which is read now, or a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.
     /// - Throws: `badArguments`, which says what is wrong; also for a day that never comes.
     public init(_ expression: String, timeZone: String = "UTC") throws(ZooKeeperError) {
-        let text = expression.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        try self.init(expression, zone: timeZone == "UTC" ? nil : timeZone)
+    }
+
+    /// - Parameter zone: `nil` if none was asked for beside the expression.
+    package init(_ expression: String, zone: String?) throws(ZooKeeperError) {
+        let interval: Duration
         do throws(TimetableProblem) {
-            form = .cron(try CronExpression(text), try Zone.named(timeZone))
+            let text = try TimetableText(expression)
+            if let own = text.zone, let zone, own != zone {
+                throw TimetableProblem("it names another time zone than \(zone)")
+            }
+            guard let every = try text.interval() else {
+                let name = text.zone ?? zone ?? "UTC"
+                self.init(
+                    .cron(try CronExpression(text.expression), try Zone.named(name)), text.expression + " " + name)
+                return
+            }
+            guard text.zone ?? zone == nil else { throw TimetableProblem("an interval has no time zone") }
+            interval = every
         } catch {
+            let text = expression.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             throw ZooKeeperError(.badArguments, message: "timetable \"\(text)\": \(error.reason)".visible())
         }
-        description = text + " " + timeZone
+        try self.init(every: interval)
+    }
+
+    private init(_ form: Form, _ description: String) {
+        self.form = form
+        self.description = description
     }
 
     /// The multiples of an interval since 1970, so that all machines mean the same times.
@@ -61,6 +84,17 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
                 Self.first(of: cron, in: zone, from: moment.dividedDown(by: 1_000) + 1).map { $0 * 1_000 }
             }
         return next.flatMap { Self.times.contains($0) ? $0 : nil }
+    }
+
+    /// The next so many due times after a moment, all in milliseconds since 1970; fewer if the year 10000 comes first.
+    public func next(_ count: Int, afterMilliseconds moment: Int64) -> [Int64] {
+        Array(sequence(first: moment) { next(afterMilliseconds: $0) }.dropFirst().prefix(max(0, count)))
+    }
+
+    /// How many seconds the clocks of its zone are ahead of UTC at a moment.
+    package func offsetSeconds(atMilliseconds moment: Int64) -> Int64 {
+        guard case .cron(_, let zone) = form else { return 0 }
+        return zone.period(at: moment.dividedDown(by: 1_000)).offset
     }
 
     /// The last due time of a stretch that begins with one. By halving, so that a long outage costs no more than a short one.

@@ -7,7 +7,7 @@ extension Zone {
 
     /// A zone of the system's database, or a rule with daylight saving as the variable `TZ` has it.
     static func named(_ name: String) throws(TimetableProblem) -> Zone {
-        if name.uppercased() == "UTC" { return .utc }
+        if ["UTC", "ETC/UTC"].contains(name.uppercased()) { return .utc }
         // Not without its dates: POSIX reads "UTC+2" as two hours behind, which nobody means.
         if name.contains(","), let rule = ZoneRule(name) { return Zone(rule) }
         let isName = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/_+-".contains($0)) }

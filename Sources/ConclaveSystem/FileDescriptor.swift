@@ -22,15 +22,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     package static let standardError = FileDescriptor(rawValue: 2)
 
     /// close(2). An interrupted close is not repeated: the number is free already on Linux and may be somebody else's.
-    package func close() {
-        #if canImport(Glibc)
-        _ = Glibc.close(rawValue)
-        #elseif canImport(Musl)
-        _ = Musl.close(rawValue)
-        #else
-        _ = Darwin.close(rawValue)
-        #endif
-    }
+    package func close() { _ = systemClose(rawValue) }
 
     /// read(2), once, repeated when interrupted.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> TransferResult {
@@ -63,7 +55,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// write(2) until everything is written. For blocking descriptors.
+    /// write(2) until everything is written. Blocks, also if the descriptor does not.
     package func writeAll(_ bytes: some Collection<UInt8>) throws(SystemError) {
         let whole = Array(bytes)
         var sent = 0
@@ -71,10 +63,35 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
             let result = whole.withUnsafeBytes { write(UnsafeRawBufferPointer(rebasing: $0[sent...])) }
             switch result {
             case .bytes(let count): sent += count
-            case .wouldBlock: throw SystemError("write", errno: .wouldBlock)
+            case .wouldBlock: try wait(for: POLLOUT)
             case .failed(let errno): throw SystemError("write", errno: errno)
             }
         }
+    }
+
+    /// read(2) of at most so many bytes; none at the end. Blocks, also if the descriptor does not.
+    package func readSome(upTo limit: Int) throws(SystemError) -> [UInt8] {
+        var buffer = [UInt8](repeating: 0, count: limit)
+        while true {
+            switch buffer.withUnsafeMutableBytes({ read(into: $0) }) {
+            case .bytes(let count): return Array(buffer[..<count])
+            case .wouldBlock: try wait(for: POLLIN)
+            case .failed(let errno): throw SystemError("read", errno: errno)
+            }
+        }
+    }
+
+    /// Throws what closing would report, and leaves it open. NFS tells of a full disk no sooner; see close(2).
+    package func checkWrites() throws(SystemError) {
+        let copy = fcntl(rawValue, F_DUPFD_CLOEXEC, 0)
+        guard copy >= 0, systemClose(copy) != 0, errno != EINTR else { return }
+        throw SystemError("close")
+    }
+
+    /// poll(2). O_NONBLOCK is left alone, because other processes may share it.
+    private func wait(for event: Int32) throws(SystemError) {
+        var entry = pollfd(fd: rawValue, events: Int16(event), revents: 0)
+        guard poll(&entry, 1, -1) >= 0 || errno == EINTR else { throw SystemError("poll") }
     }
 
     /// fcntl(F_SETFL): switches O_NONBLOCK.
@@ -112,10 +129,11 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
 
     /// Opens what is missing of the standard input, output and error (`command <&-`): else the next files and sockets
     /// would get these numbers, and what is written for people would go there.
+    ///
+    /// They are opened the wrong way round, so that using them fails as it would have.
     package static func holdStandard() {
-        while let descriptor = try? reserve() {
-            guard descriptor.rawValue > standardError.rawValue else { continue }
-            return descriptor.close()
+        for standard in [standardInput, standardOutput, standardError] where fcntl(standard.rawValue, F_GETFD) < 0 {
+            _ = open("/dev/null", (standard == standardInput ? O_WRONLY : O_RDONLY) | O_CLOEXEC)
         }
     }
 
@@ -141,6 +159,8 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         return pair
     }
 }
+
+private func systemClose(_ number: Int32) -> Int32 { close(number) }
 
 private func systemPipe(_ ends: UnsafeMutablePointer<Int32>) -> Int32 {
     #if canImport(Glibc)

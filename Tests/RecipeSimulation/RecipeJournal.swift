@@ -189,6 +189,8 @@ package struct RecipeJournal: Sendable {
     /// The instances that the client takes for registered, each by its path and session.
     var registrations: [String: SessionID] = [:]
     var commands: [GivenCommand] = []
+    /// How often it has asked a schedule for a run.
+    var runRequests = 0
     /// The newest state that the client has asked for after it had come to an end.
     var lastLook: Zxid?
     var holds: [Hold] = []

@@ -80,6 +80,26 @@ struct RecipesInTimeTests {
         }
     }
 
+    @Test("A change that is proposed again keeps its timeout")
+    func secondProposal() async throws {
+        try await withTestEnsemble(servers: 1) { ensemble in
+            let side = Agreement<String>(try await ensemble.connect(options: Self.patient), at: "/a")
+            let first = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(3_600)) }
+            while try await side.status(of: "1") == nil { await Task.yield() }
+            first.cancel()
+            _ = await first.result
+            let second = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(1)) }
+            for _ in 0..<3 {
+                try await ensemble.clock.untilWaiting()
+                // Behind its requests, in the same session.
+                for _ in 0..<5 { #expect(try await side.status(of: "1")?.decision == nil) }
+                try await ensemble.advance(by: .seconds(10))
+            }
+            Task { try await side.participate(as: "p", Party()) }
+            #expect(try await second.value == .committed)
+        }
+    }
+
     @Test("Old changes are forgotten, but not one that a participant has prepared and not carried out")
     func forgetting() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in

@@ -24,6 +24,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let failed = Self(rawValue: "failed")
         /// Due times of a schedule get no run.
         public static let skipped = Self(rawValue: "skipped")
+        /// A scheduler has another timetable than its schedule.
+        public static let differs = Self(rawValue: "differs")
     }
 
     /// What has happened.
@@ -56,7 +58,7 @@ public struct RecipeEvent: Hashable, Sendable {
     /// How much it matters.
     public var level: EventLevel {
         switch kind {
-        case .lost, .failed: .warning
+        case .lost, .failed, .differs: .warning
         case .gaveUp, .skipped: .info
         default: .debug
         }
@@ -76,6 +78,7 @@ extension RecipeEvent: CustomStringConvertible {
             case .lost: "lost\(after)"
             case .failed: "failed\(after) in"
             case .skipped: "skipped due times of"
+            case .differs: "has another timetable than"
             default: kind.rawValue
             }
         let token = token.map { ", token \($0)" } ?? ""

@@ -46,6 +46,14 @@ extension ZooKeeperClient {
         return NodeData(data: data, stat: stat)
     }
 
+    /// The same with a watch on its next change.
+    package func watchConfiguration() async throws(ZooKeeperError) -> (node: NodeData, change: Watch) {
+        let path = NodePath("/zookeeper/config")
+        let (outcome, change) = await driver.outcome(
+            of: .getData(path: path, watch: true), "getData", path.text, arming: .data, at: path, .sequential)
+        return (try driver.data(outcome, path.text), change)
+    }
+
     /// Changes the members of the ensemble: by joining and leaving ones, or all at once.
     ///
     /// - Parameters:

@@ -6,7 +6,8 @@ package struct ActionSpecification: Sendable {
     /// The fewest and the most arguments after the name.
     package let arguments: ClosedRange<Int>
     package let help: String
-    /// Whether a command to run stands after `--`.
+    /// Whether a command to run stands after `--`. It must if ``arguments`` has no end; its program is the last of the fewest
+    /// then. Otherwise it may follow the arguments.
     package let runsCommand: Bool
 
     package init(
@@ -18,6 +19,9 @@ package struct ActionSpecification: Sendable {
         self.runsCommand = runsCommand
         self.help = help
     }
+
+    /// How many arguments stand before the command to run; `nil` if there need not be one.
+    var argumentsBeforeCommand: Int? { runsCommand && arguments.upperBound == .max ? arguments.lowerBound - 1 : nil }
 
     /// Name and usage.
     package var call: String { usage.isEmpty ? name : "\(name) \(usage)" }

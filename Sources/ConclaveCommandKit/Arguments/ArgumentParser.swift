@@ -8,37 +8,64 @@ package struct ArgumentParser: Sendable {
 
     package init(_ command: CommandSpecification) { self.command = command }
 
+    /// - Parameter words: as ``ByteText``.
     package func parse(_ words: [String]) throws(UsageError) -> Arguments {
         var arguments = Arguments()
-        guard command.form != .verbatim else {
-            arguments.positional = words
-            return arguments
-        }
         var rest = words[...]
+        var behind: [String]?
         while let word = rest.popFirst() {
             if word == "--" {
-                take(rest, into: &arguments)
+                behind = Array(rest)
                 break
             }
-            guard word.hasPrefix("-"), word != "-", !isNegativeNumber(word) else {
-                arguments.positional.append(word)
+            guard Self.isOption(word) else {
+                arguments.append([word])
                 guard command.form == .optionsFirst else { continue }
-                arguments.positional.append(contentsOf: rest)
+                arguments.append(rest)
                 break
             }
             try takeOption(word, &rest, into: &arguments)
             // Whoever asks for help is not told about what else is wrong.
             if arguments.has(.help) { return arguments }
         }
-        try check(arguments)
+        let action = command.actions.first { $0.name == arguments.positional.first }
+        if let behind { try take(behind, for: action, into: &arguments) }
+        if command.actions.isEmpty || action == nil && command.form == .runsCommand {
+            try check(arguments)
+        } else {
+            try checkAction(&arguments)
+        }
         return arguments
     }
 
-    private func take(_ rest: ArraySlice<String>, into arguments: inout Arguments) {
-        if command.form == .runsCommand {
-            arguments.command = Array(rest)
+    /// Checks words that stand before the name of the command.
+    /// - Returns: `false` if they are not only options, or the last one lacks its value.
+    func takes(leading words: [String]) throws(UsageError) -> Bool {
+        var (arguments, rest) = (Arguments(), (words + [command.name])[...])
+        while rest.count > 1, let word = rest.popFirst() {
+            guard Self.isOption(word) else { return false }
+            try takeOption(word, &rest, into: &arguments)
+        }
+        return rest.count == 1
+    }
+
+    static func isOption(_ word: String) -> Bool { word.hasPrefix("-") && word != "-" && Int(word) == nil }
+
+    /// Takes what stands behind `--`.
+    private func take(
+        _ words: [String], for action: ActionSpecification?, into arguments: inout Arguments
+    ) throws(UsageError) {
+        let own = arguments.positional.count - 1
+        if let action, let needed = action.argumentsBeforeCommand {
+            // Released scripts may have all arguments behind it. A program there means that one is missing.
+            if own < needed, let first = words.first, ProgramPath.exists(ByteText.bytes(first)) {
+                throw UsageError("too few arguments before --; expected: \(action.call)")
+            }
+            arguments.append(words)
+        } else if action.map({ $0.runsCommand && $0.arguments.contains(own) }) ?? (command.form == .runsCommand) {
+            arguments.command = words.map(ByteText.readable)
         } else {
-            arguments.positional.append(contentsOf: rest)
+            arguments.append(words)
         }
     }
 
@@ -65,15 +92,22 @@ package struct ArgumentParser: Sendable {
     }
 
     private func hint(for name: String) -> String {
-        guard name.hasPrefix("--"), let meant = NearestName.suggestion(for: name, among: command.options.map(\.name))
+        // zkCli.sh writes long names with one dash.
+        let long = name.hasPrefix("--") || name.count == 2 ? name : "-" + name
+        guard long.hasPrefix("--"),
+            let meant = command.options.first(where: { $0.name == long })?.name
+                ?? NearestName.suggestion(for: long, among: command.options.map(\.name))
         else { return "" }
         return "; did you mean \(meant)?"
     }
 
-    private func isNegativeNumber(_ word: String) -> Bool { Int(word) != nil }
-
     private func check(_ arguments: Arguments) throws(UsageError) {
-        guard command.actions.isEmpty else { return try checkAction(arguments) }
+        if arguments.command == nil, let first = arguments.positional.first,
+            let meant = NearestName.suggestion(for: first, among: command.actions.map(\.name))
+        {
+            throw UsageError("unknown action \"\(first)\"; did you mean \(meant)?")
+        }
+        try refuseIdleOptions(arguments, of: "")
         let count = arguments.positional.count
         if count < command.arguments.lowerBound {
             throw UsageError("too few arguments; expected: \(command.usage)")
@@ -91,7 +125,7 @@ package struct ArgumentParser: Sendable {
     }
 
     /// Checks what follows the name of an action.
-    private func checkAction(_ arguments: Arguments) throws(UsageError) {
+    private func checkAction(_ arguments: inout Arguments) throws(UsageError) {
         let names = command.actions.map(\.name)
         guard let name = arguments.positional.first else {
             throw UsageError("too few arguments; expected one of: \(names.joined(separator: ", "))")
@@ -103,7 +137,7 @@ package struct ArgumentParser: Sendable {
         }
         let given = arguments.positional.dropFirst()
         if given.count < action.arguments.lowerBound {
-            if action.runsCommand, given.count == action.arguments.lowerBound - 1 {
+            if given.count == action.argumentsBeforeCommand {
                 throw UsageError("the command to run is missing; write it after --")
             }
             throw UsageError("too few arguments; expected: \(action.call)")
@@ -112,6 +146,14 @@ package struct ArgumentParser: Sendable {
             let surplus = given[given.startIndex + action.arguments.upperBound]
             throw UsageError("unexpected argument \"\(surplus)\"; expected: \(action.call)")
         }
+        if let own = action.argumentsBeforeCommand { arguments.command = Array(given.dropFirst(own)) }
+        if arguments.command == [], action.runsCommand {
+            throw UsageError("the command to run is missing; write it after --")
+        }
+        try refuseIdleOptions(arguments, of: name)
+    }
+
+    private func refuseIdleOptions(_ arguments: Arguments, of name: String) throws(UsageError) {
         guard command.refusesIdleOptions else { return }
         for option in command.options where arguments.has(option) && !option.belongs(to: name) {
             throw UsageError("\(option.name) is for \(option.actions.joined(separator: " and "))")
@@ -122,9 +164,11 @@ package struct ArgumentParser: Sendable {
 /// A command line, divided.
 package struct Arguments: Equatable, Sendable {
     /// The values of every option that was given, by its long name; empty texts for switches.
-    fileprivate(set) var values: [String: [String]] = [:]
-    package fileprivate(set) var positional: [String] = []
-    /// What stands behind `--`, where the command's form is `.runsCommand`.
+    fileprivate var values: [String: [String]] = [:]
+    package private(set) var positional: [String] = []
+    /// The same as ``ByteText``, which the values of options are too.
+    private(set) var exactPositional: [String] = []
+    /// The command to run, where there is one.
     package fileprivate(set) var command: [String]?
 
     /// What the command is to do: its first argument, which the parser has checked.
@@ -132,9 +176,23 @@ package struct Arguments: Equatable, Sendable {
 
     package func has(_ option: OptionSpecification) -> Bool { values[option.name] != nil }
 
-    package func text(_ option: OptionSpecification) -> String? { values[option.name]?.last }
+    package func text(_ option: OptionSpecification) -> String? { texts(option).last }
 
-    package func texts(_ option: OptionSpecification) -> [String] { values[option.name] ?? [] }
+    package func texts(_ option: OptionSpecification) -> [String] { (values[option.name] ?? []).map(ByteText.readable) }
+
+    /// The value as it was given, be it text or not.
+    package func bytes(_ option: OptionSpecification) -> [UInt8]? { values[option.name]?.last.map(ByteText.bytes) }
+
+    /// An argument as it was given, be it text or not.
+    package func bytes(at index: Int) -> [UInt8] { ByteText.bytes(exactPositional[index]) }
+
+    /// The names of what has to be text and is no UTF-8.
+    func garbled(for command: CommandSpecification) -> [String] {
+        let isNameOfFile = command.offers == .files || command.offers == .directories
+        return command.options.filter { !$0.takesBytes && values[$0.name]?.allSatisfy(ByteText.isUTF8) == false }
+            .map { "the value of \($0.name)" }
+            + exactPositional.filter { isNameOfFile && !ByteText.isUTF8($0) }.map(ByteText.readable)
+    }
 
     package func integer(_ option: OptionSpecification, in range: ClosedRange<Int>) throws(UsageError) -> Int? {
         guard let text = text(option) else { return nil }
@@ -152,5 +210,19 @@ package struct Arguments: Equatable, Sendable {
             throw UsageError("\(option.name) must be a time such as 500ms, 5s, 1m30s or 2h, not \"\(text)\"")
         }
         return duration
+    }
+
+    /// The same where no time at all would make every try fail.
+    func positiveDuration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
+        let duration = try duration(option)
+        guard duration != .zero else {
+            throw UsageError("\(option.name) must be more than 0; leave it out for no limit")
+        }
+        return duration
+    }
+
+    fileprivate mutating func append(_ words: some Collection<String>) {
+        exactPositional += words
+        positional += words.map(ByteText.readable)
     }
 }

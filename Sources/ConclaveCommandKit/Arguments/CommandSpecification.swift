@@ -7,10 +7,8 @@ package struct CommandSpecification: Sendable {
         case mixed
         /// The first argument ends the options: what follows belongs to a language of its own.
         case optionsFirst
-        /// Options and arguments in any order; after `--` stands a command that is run.
+        /// Options and arguments in any order; after `--` stands a command that is run, unless the first argument is an action.
         case runsCommand
-        /// Everything is handed on as it is.
-        case verbatim
     }
 
     package let name: String
@@ -33,9 +31,11 @@ package struct CommandSpecification: Sendable {
     /// Whether it is left out of the list of commands.
     package let isHidden: Bool
 
+    /// - Parameter besides: what it can do besides, if its first argument says so.
     package init(
         _ name: String, summary: String, usage: String, details: String = "", form: Form = .mixed,
-        options: [OptionSpecification] = [], arguments: ClosedRange<Int> = 0...0, offers: Offer = .nothing,
+        besides: [ActionSpecification] = [], options: [OptionSpecification] = [], arguments: ClosedRange<Int> = 0...0,
+        offers: Offer = .nothing,
         statuses: [(status: Int32, meaning: String)] = [], isHidden: Bool = false
     ) {
         self.name = name
@@ -43,9 +43,9 @@ package struct CommandSpecification: Sendable {
         self.usage = usage
         self.details = details
         self.form = form
-        actions = []
+        actions = besides
         self.options = options + [.help]
-        refusesIdleOptions = false
+        refusesIdleOptions = true
         self.arguments = arguments
         self.offers = offers
         self.statuses = statuses

@@ -4,6 +4,9 @@ package enum HelpText {
     package static func command(_ command: CommandSpecification, tool: String, style: Style, width: Int) -> String {
         var text = style.bold("Usage:") + " \(tool) \(command.name)"
         text += command.usage.isEmpty ? "\n" : " \(command.usage)\n"
+        if command.form == .runsCommand, !command.actions.isEmpty {
+            text += "       \(tool) \(command.name) ACTION … [OPTIONS]\n"
+        }
         text += "\n" + wrap(command.summary.prefix(1).uppercased() + command.summary.dropFirst() + ".", width: width)
         if !command.actions.isEmpty {
             text += "\n" + style.bold("Actions:") + "\n"
@@ -28,14 +31,20 @@ package enum HelpText {
 
     /// The list of commands.
     package static func overview(
-        _ commands: [CommandSpecification], tool: String, about: String, style: Style, width: Int
+        _ groups: [(title: String, commands: [CommandSpecification])], tool: String, about: String, style: Style,
+        width: Int
     ) -> String {
         var text = about + "\n\n" + style.bold("Usage:") + " \(tool) COMMAND [OPTIONS] [ARGUMENTS]\n\n"
         text += style.bold("Commands:") + "\n"
-        text += columns(commands.filter { !$0.isHidden }.map { ($0.name, $0.summary) }, width: width)
+        let longest = groups.flatMap(\.commands).map(\.name.count).max() ?? 0
+        for group in groups {
+            let rows = group.commands.filter { !$0.isHidden }.map { (pad($0.name, to: longest), $0.summary) }
+            text += "\n" + group.title + "\n" + columns(rows, width: width)
+        }
         text += "\n" + style.bold("Exit status:") + "\n"
         text += columns(ExitCode.meanings.map { ($0.status, $0.meaning) }, width: width)
         text += "\n'\(tool) COMMAND --help' explains a command; '\(tool) --version' prints the version.\n"
+        text += "Options may also stand before COMMAND. The tool reads none after --.\n"
         return text
     }
 

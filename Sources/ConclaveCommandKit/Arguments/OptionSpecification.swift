@@ -13,18 +13,24 @@ package struct OptionSpecification: Hashable, Sendable {
     package let offers: Offer
     /// The actions of the command for which it means something; empty for all.
     package let actions: [String]
+    /// Whether its value need not be text.
+    package let takesBytes: Bool
+
+    /// An option of one of these names has its short form in every command.
+    private static let shortNames = ["--count": "-n", "--quiet": "-q", "--timeout": "-t", "--verbose": "-v"]
 
     package init(
         _ name: String, short: String? = nil, value: String? = nil, repeats: Bool = false, offers: Offer = .nothing,
         help: String
     ) {
         self.name = name
-        self.short = short
+        self.short = Self.shortNames[name] ?? short
         self.value = value
         self.repeats = repeats
         self.offers = offers
         self.help = help
         actions = []
+        takesBytes = false
     }
 
     /// An option for some of a command's actions.
@@ -32,10 +38,11 @@ package struct OptionSpecification: Hashable, Sendable {
     /// - Parameter uses: names of actions with blanks between them, and what the option means there.
     package init(
         _ name: String, short: String? = nil, value: String? = nil, repeats: Bool = false, offers: Offer = .nothing,
-        for uses: KeyValuePairs<String, String>
+        takesBytes: Bool = false, for uses: KeyValuePairs<String, String>
     ) {
+        self.takesBytes = takesBytes
         self.name = name
-        self.short = short
+        self.short = Self.shortNames[name] ?? short
         self.value = value
         self.repeats = repeats
         self.offers = offers

@@ -31,7 +31,7 @@ struct BackupRun {
             if backup.isCurrent || witness?.answer == nil { break }
             try await Task.sleep(for: Self.pause)
         }
-        summarise(total)
+        summarise(total, with: console.line)
         if let doubt { throw doubt }
     }
 
@@ -40,8 +40,8 @@ struct BackupRun {
         await witness?.ask()
         var total = BackupProgress()
         try await round(&total)
-        summarise(total)
-        console.line("following; Ctrl-C ends it")
+        summarise(total, with: console.report)
+        console.report("following; Ctrl-C ends it")
         var asking: Task<Void, any Error>?
         defer { asking?.cancel() }
         var wasAlone = !backup.needsWitness
@@ -68,7 +68,7 @@ struct BackupRun {
             if found != trouble, !Task.isCancelled { warn(found.map { $0 + "; trying on" } ?? "works again") }
             trouble = found
         }
-        summarise(total)
+        summarise(total, with: console.report)
     }
 
     /// Apart from the rounds: an ensemble that does not answer must not hold up the copying.
@@ -124,12 +124,10 @@ struct BackupRun {
             status: Tool.failure(error).status)
     }
 
-    private func summarise(_ total: BackupProgress) {
-        console.line("copied and verified: transactions \(total.transactions.grouped), snapshots \(total.snapshots)")
-        if backup.removedParts > 0 {
-            console.line("removed as older than --keep: parts \(backup.removedParts.grouped)")
-        }
-        for line in MomentText.lines(backup.catalog) { console.line(line) }
+    private func summarise(_ total: BackupProgress, with print: (String) -> Void) {
+        print("copied and verified: transactions \(total.transactions.grouped), snapshots \(total.snapshots)")
+        if backup.removedParts > 0 { print("removed as older than --keep: parts \(backup.removedParts.grouped)") }
+        for line in MomentText.lines(backup.catalog) { print(line) }
     }
 
     func warn(_ text: String) { console.errorLine("\(Tool.name) backup: \(text)") }

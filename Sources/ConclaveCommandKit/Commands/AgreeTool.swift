@@ -9,21 +9,36 @@ package enum AgreeTool: ToolCommand {
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", for: ["propose": "abort unless all have prepared within this time (default: 10s)"])
     static let wait = OptionSpecification("--wait", for: ["propose": "wait until all have carried out a commit"])
+    static let waitTimeout = OptionSpecification(
+        "--wait-timeout", value: "TIME", for: ["propose": "as --wait, but at most this long after the decision"])
+    static let identity = OptionSpecification("--identity", value: "TEXT", for: ["participate": LockTool.identity.help])
+    static let timeLimit = OptionSpecification(
+        "--time-limit", value: "TIME", for: ["participate": StepCommand.timeLimitHelp])
+    static let drain = OptionSpecification(
+        "--drain", value: "TIME",
+        for: ["participate": "after a signal finish the changes that have begun, for at most this long (default: 20s)"])
+    static let participant = OptionSpecification(
+        "--participant", value: "NAME", for: ["forget": "free this participant of the change, or of all changes"])
     static let jobs = OptionSpecification(
         "--jobs", value: "NUMBER", for: ["participate": "work on this many changes at a time (default: 1)"])
     static let grace = OptionSpecification("--grace", value: "TIME", for: ["participate": LockTool.grace.help])
-    static let quiet = OptionSpecification("--quiet", short: "-q", for: ["participate": ServiceClient.quiet.help])
+    static let quiet = OptionSpecification("--quiet", for: ["propose participate": ServiceClient.quiet.help])
     static let json = OptionSpecification("--json", for: ["status": "print one JSON object a line"])
 
     package static let specification = CommandSpecification(
         "agree", summary: "two-phase commit: all hosts carry out a change, or none",
         actions: [
-            .init("propose", "PATH ID TEXT", arguments: 3...3, help: "propose a change and wait for the decision"),
+            .init(
+                "propose", "PATH ID TEXT", arguments: 3...3,
+                help: "propose TEXT, or the standard input if TEXT is -, and wait for the decision"),
             .init(
                 "participate", "PATH NAME -- COMMAND …", arguments: 3...Int.max, runsCommand: true,
                 help: "take part under this name: run COMMAND for each step of each change"),
             .init("status", "PATH [ID]", arguments: 1...2, help: "print where a change stands, or all unfinished ones"),
             .init("abort", "PATH ID", arguments: 2...2, help: "abort a change unless it is decided"),
+            .init(
+                "forget", "PATH [ID]", arguments: 1...2,
+                help: "remove a change that nobody depends on, or a participant"),
         ],
         details: """
             COMMAND finds its step in CONCLAVE_STEP:
@@ -32,17 +47,25 @@ package enum AgreeTool: ToolCommand {
               commit      carry it out; repeated until it ends with 0, and perhaps after a crash
               abort       undo what prepare has done, if anything; repeated likewise
 
-            It finds the ID in CONCLAVE_CHANGE_ID, and TEXT on its standard input and in CONCLAVE_CHANGE. \
+            It finds the ID in CONCLAVE_CHANGE_ID, and TEXT on its standard input. Text of up to about 100 KB is also in CONCLAVE_CHANGE. \
             CONCLAVE_FENCING_TOKEN is higher for each process that serves under NAME. Proposing the same again gives the same \
             decision; to try an aborted change again, take a new ID.
 
+            \(LockTool.jobs) So start a service with setsid, or through its supervisor.
+
             \(LockTool.cutOff)
+
+            A participant that is forgotten never learns the decisions: what it has prepared is yours to commit or undo.
 
               conclave agree participate /releases web-1 -- ./switch.sh
               conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m
             """,
-        options: [to, timeout, wait, jobs, grace, quiet, json] + ConnectionOptions.all, refusesIdleOptions: true,
-        statuses: ConnectionOptions.statuses + [(ExitCode.aborted, "propose: the change was aborted")])
+        options: [to, timeout, wait, waitTimeout, jobs, identity, timeLimit, drain, grace, quiet, json, participant]
+            + ConnectionOptions.all, refusesIdleOptions: true,
+        statuses: ConnectionOptions.statuses + [
+            (ExitCode.notAcquired, "propose: it is committed, but not all have carried it out in time"),
+            (ExitCode.aborted, "propose: the change was aborted"),
+        ])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 1)
@@ -50,6 +73,7 @@ package enum AgreeTool: ToolCommand {
         switch (arguments.action, id) {
         case ("propose", let id?): try await propose(id, path, arguments, context)
         case ("participate", let name?): try await participate(as: name, path, arguments, context)
+        case ("forget", _): try await forget(id, path, arguments, context)
         default:
             try await ConnectionOptions.withClient(arguments, context) { client in
                 let agreement = Agreement<[UInt8]>(client, at: path)
@@ -67,7 +91,7 @@ package enum AgreeTool: ToolCommand {
                 }
             }
         }
-        return ExitCode.success
+        return context.interrupts.last.map(ExitCode.signal) ?? ExitCode.success
     }
 
     private static func propose(_ id: String, _ path: String, _ arguments: Arguments, _ context: ToolContext)
@@ -76,10 +100,12 @@ package enum AgreeTool: ToolCommand {
         let names = arguments.texts(to).flatMap { $0.split { $0 == "," || $0 == " " }.map(String.init) }
         guard !names.isEmpty else { throw UsageError("name the participants with --to") }
         let timeout = try arguments.duration(timeout) ?? .seconds(10)
+        let patience = try arguments.duration(waitTimeout)
+        let change = try await arguments.value(at: 3)
         try await ServiceClient(arguments, context).run { client in
-            let agreement = Agreement<String>(client, at: path)
+            let agreement = Agreement<[UInt8]>(client, at: path)
             do {
-                let decision = try await agreement.propose(arguments.positional[3], id: id, to: names, timeout: timeout)
+                let decision = try await agreement.propose(change, id: id, to: names, timeout: timeout)
                 if case .aborted(let reason) = decision {
                     throw ToolFailure("aborted: \(reason.visible())", status: ExitCode.aborted)
                 }
@@ -87,23 +113,64 @@ package enum AgreeTool: ToolCommand {
                 throw ToolFailure("\(error.message); propose the same again to learn it", status: ExitCode.unreachable)
             }
             context.console.line("committed")
-            if arguments.has(wait) { try await agreement.waitUntilCarriedOut(id) }
+            guard arguments.has(wait) || patience != nil else { return }
+            let waiting = WaitingLine(context, path: path, isQuiet: arguments.has(quiet))
+            let state: @Sendable () async throws -> String = { try await agreement.status(of: id).map(line) ?? id }
+            do {
+                _ = try await waiting.during(
+                    { try await agreement.waitUntilCarriedOut(id, timeout: patience) }, saying: state)
+            } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
+                let text = await Patience.value(within: .seconds(1)) { try? await state() } ?? nil
+                throw ToolFailure(text ?? "\(id): committed; no server answers", status: ExitCode.notAcquired)
+            }
         }
     }
 
     private static func participate(as name: String, _ path: String, _ arguments: Arguments, _ context: ToolContext)
         async throws
     {
-        let words = Array(arguments.positional.dropFirst(3))
         let jobs = try arguments.integer(jobs, in: 1...1_000) ?? 1
-        let grace = try arguments.duration(grace) ?? .seconds(5)
-        try ProgramPath.check(words, along: context.environment["PATH"])
+        let limit = try arguments.positiveDuration(timeLimit)
+        let drain = Drain(limit: try arguments.duration(drain) ?? .seconds(20))
+        let command = StepCommand(
+            words: arguments.command ?? [], grace: try arguments.duration(grace) ?? LockTool.defaultGrace,
+            context: context)
+        try ProgramPath.check(command.words, along: context.environment["PATH"])
         let service = ServiceClient(arguments, context)
         try await service.run { client in
-            let participant = CommandParticipant(
-                words: words, grace: grace, isAlone: jobs == 1, client: client, service: service,
-                context: context)
-            try await Agreement<[UInt8]>(client, at: path).participate(as: name, participant, concurrency: jobs)
+            let participant = CommandParticipant(command: command, isAlone: jobs == 1, client: client, service: service)
+            try await drain.run(context.interrupts) {
+                try await Agreement<[UInt8]>(client, at: path).participate(
+                    as: name, participant, identity: LockTool.identity(arguments), timeLimit: limit, concurrency: jobs,
+                    until: {
+                        try await drain.begun()
+                        service.say(
+                            "ends after the changes that have begun, within \(DurationText.format(drain.limit))")
+                    })
+            }
+        }
+    }
+
+    private static func forget(_ id: String?, _ path: String, _ arguments: Arguments, _ context: ToolContext)
+        async throws
+    {
+        let name = arguments.text(participant)
+        guard id != nil || name != nil else { throw UsageError("name the ID of a change, or a --participant") }
+        try await ConnectionOptions.withClient(arguments, context) { client in
+            let agreement = Agreement<[UInt8]>(client, at: path)
+            let status = if let id { try await agreement.status(of: id) } else { nil as AgreementStatus? }
+            if let name {
+                guard try await agreement.participants().contains(name) else {
+                    throw ToolFailure("there is no participant \(name) at \(path)")
+                }
+                return try await agreement.forget(participant: name, in: id)
+            }
+            guard let status else { throw ToolFailure("there is no change \(id ?? "") at \(path)") }
+            do {
+                try await agreement.forget(status.id)
+            } catch let error as ZooKeeperError where error.code == .notEmpty {
+                throw ToolFailure(error.message + (status.decision == nil ? "" : "; --participant frees one of it"))
+            }
         }
     }
 

@@ -6,12 +6,12 @@ import Recipes
 /// `conclave barrier`: gates, barriers and latches for scripts.
 package enum BarrierTool: ToolCommand {
     static let count = OptionSpecification(
-        "--count", short: "-n", value: "NUMBER",
+        "--count", value: "NUMBER",
         for: [
             "meet together count-down await": "number of participants; the same for every client"
         ])
     static let timeout = OptionSpecification(
-        "--timeout", short: "-t", value: "TIME",
+        "--timeout", value: "TIME",
         for: ["pass meet together await": "wait at most this long: 500ms, 5s, 1m30s, 2h (default: no limit)"])
     static let breaks = OptionSpecification(
         "--breaks",
@@ -25,7 +25,7 @@ package enum BarrierTool: ToolCommand {
             "close meet together": "the name that others see (default: host name and process id)",
             "count-down": "count only once for this name",
         ])
-    static let quiet = OptionSpecification("--quiet", short: "-q", help: "print nothing")
+    static let quiet = OptionSpecification("--quiet", help: "print nothing")
     static let json = OptionSpecification("--json", for: ["meet count-down": "print a JSON object"])
 
     package static let specification = CommandSpecification(
@@ -65,7 +65,7 @@ package enum BarrierTool: ToolCommand {
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let action = arguments.action
-        let words = Array(arguments.positional.dropFirst(2))
+        let words = arguments.command ?? []
         let count = try arguments.integer(count, in: 1...1_000_000)
         if count == nil, counting.contains(action) { throw UsageError("\(action) needs --count") }
         if arguments.has(breaks), action != "meet", action != "together" {

@@ -69,7 +69,7 @@ package enum CommandsTool: ToolCommand {
             let channel = CommandChannel(client, at: path)
             switch action {
             case "publish":
-                let number = try await channel.publish(value)
+                let number = try await channel.publish(arguments.bytes(at: 2))
                 context.console.line("\(number)")
                 if arguments.has(wait) { return try await waitUntilDone(number, channel, time, context) }
             case "wait": return try await waitUntilDone(number, channel, time, context)
@@ -97,14 +97,17 @@ package enum CommandsTool: ToolCommand {
     ) async throws {
         let task = Task {
             try await channel.run(as: name, startingAt: arguments.has(oldest) ? .oldest : .next) { command in
-                if arguments.has(json) {
-                    let object = JSON.object([
-                        ("number", .integer(Int64(command.number))), ("text", .string(command.text)),
-                        ("repeated", .bool(command.isRepeated)), ("missed", .integer(Int64(command.missed))),
-                    ])
-                    context.console.line(object.text)
-                } else {
-                    context.console.value(command.data, isLine: true)
+                let object = JSON.object([
+                    ("number", .integer(Int64(command.number))), ("text", .string(command.text)),
+                    ("repeated", .bool(command.isRepeated)), ("missed", .integer(Int64(command.missed))),
+                ])
+                do {
+                    try context.console.deliver(
+                        arguments.has(json) ? Array(object.text.utf8) : command.data, isLine: true)
+                } catch {
+                    // Only a handler that is cancelled leaves its command unacknowledged.
+                    withUnsafeCurrentTask { $0?.cancel() }
+                    throw error
                 }
                 // The acknowledgement of the last one is still written: its handler returns.
                 if await counter.next() == limit { withUnsafeCurrentTask { $0?.cancel() } }
@@ -141,9 +144,9 @@ package enum CommandsTool: ToolCommand {
                 for try await status in channel.progress(of: number) {
                     last = status
                     guard context.console.errorsAreTerminal else { continue }
-                    context.console.errors.write("\r\u{1B}[K" + line(status))
+                    context.console.statusLine(line(status))
                 }
-                if context.console.errorsAreTerminal, last != nil { context.console.errors.write("\r\u{1B}[K") }
+                if context.console.errorsAreTerminal, last != nil { context.console.statusLine("") }
                 return last
             }
             if let time {

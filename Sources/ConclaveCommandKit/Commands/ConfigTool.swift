@@ -17,6 +17,13 @@ package enum ConfigTool: ToolCommand {
     static let history = OptionSpecification(
         "--history", value: "NUMBER",
         for: ["set rollback": "keep this many old versions; every publisher should give the same number"])
+    static let output = OptionSpecification(
+        "--output", value: "FILE", offers: .files,
+        for: ["get watch": "do not print the value; replace FILE by it, atomically"])
+    static let timeLimit = OptionSpecification("--time-limit", value: "TIME", for: ["watch": StepCommand.timeLimitHelp])
+    static let grace = OptionSpecification(
+        "--grace", value: "TIME",
+        for: ["watch": "time between SIGTERM and SIGKILL when COMMAND has to stop (default: 5s)"])
 
     package static let specification = CommandSpecification(
         "config", summary: "get, set, watch or roll back a value of configuration",
@@ -25,7 +32,9 @@ package enum ConfigTool: ToolCommand {
             .init(
                 "set", "PATH [VALUE]", arguments: 1...2,
                 help: "publish VALUE, or the standard input if VALUE is missing or -; print the new version"),
-            .init("watch", "PATH", arguments: 1...1, help: "print the value, then each newer one"),
+            .init(
+                "watch", "PATH [-- COMMAND …]", arguments: 1...1, runsCommand: true,
+                help: "print the value, then each newer one; or run COMMAND for each"),
             .init("history", "PATH", arguments: 1...1, help: "print the kept versions, the newest first"),
             .init("rollback", "PATH VERSION", arguments: 2...2, help: "publish the value of VERSION again"),
             .init("answers", "PATH", arguments: 1...1, help: "print which subscriber has applied which version"),
@@ -34,10 +43,16 @@ package enum ConfigTool: ToolCommand {
             If values change faster than watch can print them, it skips some, but never the newest. history and rollback need \
             versions that were published with --history.
 
+            COMMAND runs at the start and after each change, one at a time, and after FILE has been written. It reads the value \
+            from its standard input. Values of up to about 100 KB are also in CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if \
+            they are text; the version is in CONCLAVE_VERSION. If COMMAND fails, that is reported, and it runs again for the next \
+            value. It counts as running until every program that it has started has ended, except for daemons.
+
               conclave config set /config/limits '{"rate": 100}'
-              conclave config watch /config/limits --json | while read -r line; do ./reload "$line"; done
+              conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
             """,
-        options: [json, latest, expect, count, history] + ConnectionOptions.all, refusesIdleOptions: true,
+        options: [json, latest, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
+        refusesIdleOptions: true,
         statuses: ConnectionOptions.statuses)
 
     private typealias Value = SharedConfiguration<[UInt8]>
@@ -49,12 +64,19 @@ package enum ConfigTool: ToolCommand {
         let version = try action == "rollback" ? version(arguments) : 0
         let expectation = try expectation(arguments)
         let shown = try arguments.integer(count, in: 1...Int.max)
-        let new = action == "set" ? try await newValue(arguments) : []
+        let receiver = try ValueReceiver(arguments, context)
+        let new = action == "set" ? try await arguments.value(at: 2) : []
+        if action == "set", new.isEmpty, arguments.positional.count == 2 {
+            context.console.errorLine(
+                "\(Tool.name) config: VALUE is missing and the standard input is empty; publishing an empty value")
+        }
         if action == "watch" {
             var seen = Seen(limit: shown)
             return try await Comeback(arguments, context).run { client in
-                try await watch(Value(client, at: path), &seen, arguments, context)
-                return ExitCode.success
+                try await watch(Value(client, at: path), &seen, arguments, context) { revision in
+                    try await receiver?.take(revision, on: client)
+                }
+                return seen.hasFailed ? ExitCode.failed : ExitCode.success
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
@@ -62,7 +84,16 @@ package enum ConfigTool: ToolCommand {
             let limit = kept ?? (action == "rollback" ? RecipeLimits.history.value : 0)
             let value = Value(client, at: path, options: .init(historyLimit: limit))
             switch action {
-            case "get": try await get(value, arguments, context)
+            case "get":
+                guard let revision = try await value.current(consistency: arguments.has(latest) ? .latest : .sequential)
+                else {
+                    throw ToolFailure("there is no value at \(arguments.positional[1])")
+                }
+                if let receiver {
+                    _ = try await receiver.take(revision, on: client)
+                } else {
+                    show(revision, arguments, context)
+                }
             case "set": try await set(value, to: new, expectation, arguments, context)
             case "history":
                 for revision in try await value.history(limit: shown ?? 100) { list(revision, arguments, context) }
@@ -81,25 +112,6 @@ package enum ConfigTool: ToolCommand {
             throw UsageError("--expect must be a version or 'none', not \"\(text)\"")
         }
         return .version(version)
-    }
-
-    private static func newValue(_ arguments: Arguments) async throws -> [UInt8] {
-        if arguments.positional.count > 2, arguments.positional[2] != "-" { return Array(arguments.positional[2].utf8) }
-        let (pieces, send) = AsyncStream.makeStream(of: [UInt8].self)
-        try TerminalInput.start { piece in
-            if let piece { send.yield(piece) } else { send.finish() }
-        }
-        var bytes: [UInt8] = []
-        for await piece in pieces { bytes += piece }
-        try Task.checkCancellation()
-        return bytes
-    }
-
-    private static func get(_ value: Value, _ arguments: Arguments, _ context: ToolContext) async throws {
-        guard let revision = try await value.current(consistency: arguments.has(latest) ? .latest : .sequential) else {
-            throw ToolFailure("there is no value at \(arguments.positional[1])")
-        }
-        show(revision, arguments, context)
     }
 
     private static func set(
@@ -153,21 +165,29 @@ package enum ConfigTool: ToolCommand {
     private struct Seen {
         let limit: Int?
         var count = 0
+        /// Whether the command has failed for the last value.
+        var hasFailed = false
         /// With its date: an ensemble that was set up anew uses the same zxids again.
         var last: (zxid: Zxid, writtenMilliseconds: Int64)?
     }
 
+    /// - Parameter receive: returns whether the value has been applied; `nil` if it is to be printed.
     private static func watch(
-        _ value: Value, _ seen: inout Seen, _ arguments: Arguments, _ context: ToolContext
+        _ value: Value, _ seen: inout Seen, _ arguments: Arguments, _ context: ToolContext,
+        _ receive: (ConfigurationRevision<[UInt8]>) async throws -> Bool?
     ) async throws {
         for try await revision in value.updates {
             if let last = seen.last, last == (revision.zxid, revision.writtenMilliseconds) { continue }
-            if context.console.isTerminal, !arguments.has(json) {
-                var head = "version \(revision.version), \(DateText.precise(revision.writtenMilliseconds))"
-                if revision.skipped > 0 { head += ", \(revision.skipped) skipped" }
-                context.console.line(context.console.style.dim(head))
+            if let isApplied = try await receive(revision) {
+                seen.hasFailed = !isApplied
+            } else {
+                if context.console.isTerminal, !arguments.has(json) {
+                    var head = "version \(revision.version), \(DateText.precise(revision.writtenMilliseconds))"
+                    if revision.skipped > 0 { head += ", \(revision.skipped) skipped" }
+                    context.console.line(context.console.style.dim(head))
+                }
+                show(revision, arguments, context)
             }
-            show(revision, arguments, context)
             seen.count += 1
             seen.last = (revision.zxid, revision.writtenMilliseconds)
             if seen.count == seen.limit { return }

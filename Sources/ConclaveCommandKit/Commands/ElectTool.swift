@@ -32,7 +32,7 @@ package enum ElectTool: ToolCommand {
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let limit = try LockTool.waitLimit(arguments)
-        let grace = try arguments.duration(LockTool.grace) ?? .seconds(5)
+        let grace = try arguments.duration(LockTool.grace) ?? LockTool.defaultGrace
         let path = try arguments.path(at: 0, allowsRoot: true)
         return try await LockTool.reportingBusy(arguments) {
             guard arguments.has(repeats) else {

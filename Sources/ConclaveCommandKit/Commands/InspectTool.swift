@@ -3,65 +3,56 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave inspect`: who holds, who waits, since when.
+/// `conclave inspect`: what a path is; who holds, who waits, since when.
 package enum InspectTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print one JSON object")
     static let limit = OptionSpecification(
         "--limit", value: "NUMBER", help: "print at most this many (default: 1000)")
 
     package static let specification = CommandSpecification(
-        "inspect", summary: "show who holds a lock or a lease, or leads, and who waits", usage: "PATH [OPTIONS]",
+        "inspect", summary: "show what a path is: a lock with its holders, a schedule, a queue …",
+        usage: "PATH [OPTIONS]",
         details: """
-            Works with locks, semaphores and elections of Conclave, Curator and kazoo. How long they have held or waited is \
-            right only if the clocks of this machine and of the servers agree. Of a schedule it shows the next time and the \
-            last runs, of 'conclave once' whether the work is done.
+            Shows who holds and who waits at locks, semaphores and elections of Conclave, Curator and kazoo. How long they have \
+            held or waited is right only if the clocks of this machine and of the servers agree. Of a schedule it shows the next \
+            time and the last runs, of an agreement who serves, of 'conclave once' whether the work is done.
+
+            Other recipes are told by the layout of their nodes; where two have the same, both are named. A path that does not \
+            exist is no failure: a lock that is free leaves no node.
             """,
         options: [json, limit] + ConnectionOptions.all, arguments: 1...1, statuses: ConnectionOptions.statuses)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 0, allowsRoot: true)
         let limit = try arguments.integer(limit, in: 1...1_000_000) ?? Contenders.defaultListLimit
-        let (queue, schedule, done) = try await ConnectionOptions.withClient(arguments, context) { client in
-            let (queue, schedule) = try await look(at: path, client, limit: limit)
-            guard queue.isEmpty, schedule == nil else { return (queue, schedule, false) }
-            // A node of that name may be somebody else's.
-            let once = Once(client, at: path)
-            return ((try? await once.runners.list(limit: limit)) ?? [], nil, (try? await once.isDone()) ?? false)
+        let found = try await ConnectionOptions.withClient(arguments, context) {
+            try await Inspection(path, $0, limit: limit)
         }
-        let now = SystemClock.wallTime().milliseconds
-        if arguments.has(json) {
-            context.console.line(json(path, queue, schedule, isDone: done).text)
-        } else if let schedule {
-            for line in ScheduleText.lines(path, schedule, now: now, style: context.console.style) {
-                context.console.line(line)
-            }
-        } else {
-            for line in lines(path, queue, now: now, style: context.console.style) { context.console.line(line) }
-            if done { context.console.line("\(Once.donePath(path)) exists: for 'conclave once' the work is done") }
-        }
+        let lines =
+            arguments.has(json) ? [json(path, found, limit: limit).text] : lines(path, found, context.console.style)
+        for line in lines { context.console.line(line) }
+        if let damage = found.damage { throw damage }
         return ExitCode.success
     }
 
-    private static func look(at path: String, _ client: ZooKeeperClient, limit: Int) async throws -> (
-        [Contender], Schedule.Status?
-    ) {
-        var queue = try await Contenders(client, at: path).list(limit: limit)
-        if queue.isEmpty { queue = try await DistributedSemaphore(client, at: path, limit: 1).contenders(limit: limit) }
-        if queue.isEmpty { queue = try await DistributedLock(client, at: path, order: .firstCome).contenders() }
-        guard queue.isEmpty else { return (queue, nil) }
-        do {
-            let schedule = try await Schedule.status(client, at: path)
-            return (Array(schedule?.schedulers.prefix(limit) ?? []), schedule)
-        } catch {
-            // Some other node of the same name.
-            guard error.code == .dataInconsistency || error.code == .noAuth else { throw error }
-            return ([], nil)
-        }
+    private static func lines(_ path: String, _ found: Inspection, _ style: Style) -> [String] {
+        let now = SystemClock.wallTime().milliseconds
+        var lines = found.queue.isEmpty ? [] : lines(path, found.queue, now: now, style: style)
+        if let schedule = found.schedule { lines += ScheduleText.lines(path, schedule, now: now, style: style) }
+        if lines.isEmpty { lines = ["\(path): \(found.kind.text)"] }
+        if found.kind == .missing { lines.append("\(path) does not exist") }
+        if found.isDone { lines.append("\(Once.donePath(path)) exists: for 'conclave once' the work is done") }
+        return lines
+            + Columns.table(
+                found.participants.map { participant, processes in
+                    let server = processes.first.map { "\(name($0)), and \(processes.count - 1) standing by" }
+                    return [participant, server ?? style.red("nobody serves")]
+                })
     }
 
     /// A sentence, and a row for each of them.
     package static func lines(_ path: String, _ queue: [Contender], now: Int64, style: Style) -> [String] {
-        guard !queue.isEmpty else { return ["\(path): nobody holds, nobody waits"] }
+        guard !queue.isEmpty else { return ["\(path): \(PathKind.free)"] }
         let holders = queue.filter(\.isHolder)
         let waiting = queue.count - holders.count
         let by = holders.count == 1 ? "held by \(name(holders[0]))" : "shared by \(holders.count)"
@@ -78,10 +69,11 @@ package enum InspectTool: ToolCommand {
     }
 
     static func name(_ contender: Contender) -> String {
-        contender.identity.isEmpty ? "(no name)" : DataText.text(Array(contender.identity.utf8), forTerminal: true)
+        contender.identity.isEmpty ? "(no name)" : contender.identity.visible()
     }
 
-    private static func json(_ path: String, _ queue: [Contender], _ schedule: Schedule.Status?, isDone: Bool) -> JSON {
+    private static func json(_ path: String, _ found: Inspection, limit: Int) -> JSON {
+        let queue = found.queue.isEmpty ? Array(found.schedule?.schedulers.prefix(limit) ?? []) : found.queue
         let contenders = queue.map { contender in
             JSON.object([
                 ("position", .integer(Int64(contender.position))), ("holds", .bool(contender.isHolder)),
@@ -91,8 +83,13 @@ package enum InspectTool: ToolCommand {
             ])
         }
         var members: [(key: String, value: JSON)] = [("path", .string(path)), ("contenders", .array(contenders))]
-        if let schedule { members.append(("schedule", ScheduleText.json(schedule))) }
-        if isDone { members.append(("done", .bool(true))) }
+        if let schedule = found.schedule { members.append(("schedule", .object(ScheduleText.members(schedule)))) }
+        if found.isDone { members.append(("done", .bool(true))) }
+        if found.kind.name == "agreement" {
+            members.append(
+                ("participants", .object(found.participants.map { ($0, .array($1.map { .string($0.identity) })) })))
+        }
+        members.append(("kind", .string(found.kind.name)))
         return .object(members)
     }
 }

@@ -20,7 +20,7 @@ package enum LimitsTool: ToolCommand {
 
 /// The limits as text, made from the values that the code uses.
 package enum LimitsPage {
-    private static let groups = Limits.all + HTTPLimits.all + RecipeLimits.all
+    private static let groups = Limits.all + HTTPLimits.all + RecipeLimits.all + ToolLimits.all
 
     /// For a terminal.
     static var table: [String] {

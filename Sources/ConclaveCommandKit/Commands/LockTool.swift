@@ -6,7 +6,7 @@ import Recipes
 /// `conclave lock`: runs a command while a lock is held.
 package enum LockTool: ToolCommand {
     static let timeout = OptionSpecification(
-        "--timeout", short: "-t", value: "TIME",
+        "--timeout", value: "TIME",
         help: "wait at most this long: 500ms, 5s, 1m30s, 2h (default: no limit)")
     static let try_ = OptionSpecification("--try", help: "do not wait")
     static let shared = OptionSpecification("--shared", help: "take a shared (read) lock")
@@ -16,6 +16,7 @@ package enum LockTool: ToolCommand {
     static let grace = OptionSpecification(
         "--grace", value: "TIME",
         help: "time between SIGTERM and SIGKILL when COMMAND has to stop (default: 5s; less if no server answers)")
+    static let defaultGrace = Duration.seconds(5)
     static let lockDelay = OptionSpecification(
         "--lock-delay", value: "TIME",
         help: "if this process loses the lock, the next holder waits this long (at most 1h)")
@@ -30,7 +31,7 @@ package enum LockTool: ToolCommand {
         "--busy-status", value: "STATUS",
         help: "exit status if somebody else holds it (default: \(ExitCode.notAcquired))")
     static let quiet = OptionSpecification(
-        "--quiet", short: "-q", help: "do not report waiting, nor that somebody else holds it")
+        "--quiet", help: "do not report waiting, nor that somebody else holds it")
 
     package static let specification = CommandSpecification(
         "lock", summary: "run a command while a distributed lock is held", usage: "PATH [OPTIONS] -- COMMAND …",
@@ -55,7 +56,7 @@ package enum LockTool: ToolCommand {
             ReadWriteLock and of Curator's InterProcessReadWriteLock. Curator's readers ignore plain locks; ours respect them.
 
             To run a job once a night in the whole cluster use 'conclave schedule', or this line in the crontab of every host:
-              0 3 * * *  conclave lock /jobs/nightly --try --quiet --at-least 1m -- ./nightly.sh
+              0 3 * * *  conclave lock /locks/sweep --try --quiet --at-least 1m -- ./sweep.sh
 
             Without --at-least, a host whose clock is two seconds behind would run a job of one second again. If this process \
             ends while it only keeps the lock, the lock stays taken until its session ends (--session-timeout).
@@ -95,7 +96,7 @@ package enum LockTool: ToolCommand {
             throw UsageError("--lock-delay works only without --shared and --exclusive")
         }
         let limit = try waitLimit(arguments)
-        let grace = try arguments.duration(grace) ?? .seconds(5)
+        let grace = try arguments.duration(grace) ?? defaultGrace
         let delay = try arguments.duration(lockDelay) ?? .zero
         let least = try arguments.duration(atLeast) ?? .zero
         let path = try arguments.path(at: 0, allowsRoot: true)

@@ -5,8 +5,8 @@ import ConclaveSystem
 /// `conclave log`: what is in a transaction log.
 package enum LogTool: ToolCommand {
     static let verbose = OptionSpecification(
-        "--verbose", short: "-v", help: "print data and access control lists too")
-    static let quiet = OptionSpecification("--quiet", short: "-q", help: "print only the summary")
+        "--verbose", help: "print data and access control lists too")
+    static let quiet = OptionSpecification("--quiet", help: "print only the summary")
     static let json = OptionSpecification(
         "--json", help: "print one JSON object a line: each transaction, then the summary")
 

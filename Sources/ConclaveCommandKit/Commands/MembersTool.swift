@@ -9,7 +9,7 @@ package enum MembersTool: ToolCommand {
     static let count = OptionSpecification(
         "--count", value: "NUMBER", for: ["watch health": "end after this many lines"])
     static let payload = OptionSpecification(
-        "--payload", value: "TEXT", for: ["join": "text that others see beside the name"])
+        "--payload", value: "TEXT", takesBytes: true, for: ["join": "text that others see beside the name"])
     static let party = OptionSpecification("--party", for: ["join": "create the kind of node that kazoo's Party uses"])
     static let beat = OptionSpecification("--beat", value: "TIME", for: ["join": "send a heartbeat this often"])
     static let timeout = OptionSpecification(
@@ -77,10 +77,10 @@ package enum MembersTool: ToolCommand {
                 let (name, timeout) = (arguments.positional[2], patience)
                 patience = nil
                 try await group.withMembership(
-                    as: name, payload: Array((arguments.text(payload) ?? "").utf8), timeout: timeout,
+                    as: name, payload: arguments.bytes(payload) ?? [], timeout: timeout,
                     beatingEvery: times.beat
                 ) { member in
-                    context.console.line("joined \(member.path)")
+                    context.console.report("joined \(member.path)")
                     _ = try await member.lost()
                 }
             }

@@ -82,7 +82,7 @@ package enum MirrorTool: ToolCommand {
 
         let source = try EnsembleClient(connectingTo: hosts, options: reading)
         let target = try EnsembleClient(connectingTo: servers, options: options)
-        let voice = Voice(context.console, isQuiet: arguments.has(ServiceClient.quiet))
+        let voice = Voice(context.console, isQuiet: arguments.has(ServiceClient.quiet), serves: !arguments.has(once))
         var mirror = SubtreeMirror(from: source, to: target, settings) { voice.warn($0) }
         var failure: (any Error)?
         do {
@@ -192,10 +192,18 @@ package enum MirrorTool: ToolCommand {
         let status = Mutex<MirrorStatus?>(nil)
         private let console: Console
         private let isQuiet: Bool
+        /// Whether it goes on when nobody gets its lines.
+        private let serves: Bool
 
-        init(_ console: Console, isQuiet: Bool) { (self.console, self.isQuiet) = (console, isQuiet) }
+        init(_ console: Console, isQuiet: Bool, serves: Bool) {
+            (self.console, self.isQuiet, self.serves) = (console, isQuiet, serves)
+        }
 
-        func say(_ text: String) { if !isQuiet { console.line(text) } }
+        func say(_ text: String) {
+            guard !isQuiet else { return }
+            if serves { console.report(text) } else { console.line(text) }
+        }
+
         func warn(_ text: String) { console.errorLine("\(Tool.name) mirror: \(text.visible())") }
         func report() { if let status = status.withLock({ $0 }) { say(status.line(at: SystemClock.wallTime())) } }
     }

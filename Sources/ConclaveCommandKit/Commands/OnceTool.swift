@@ -5,7 +5,7 @@ import Recipes
 /// `conclave once`: runs a command until it has succeeded once in the cluster.
 package enum OnceTool: ToolCommand {
     static let quiet = OptionSpecification(
-        "--quiet", short: "-q", help: "do not report waiting, nor that it is done or somebody else does it")
+        "--quiet", help: "do not report waiting, nor that it is done or somebody else does it")
 
     package static let specification = CommandSpecification(
         "once", summary: "run a command, such as a migration, once in the cluster",
@@ -37,7 +37,7 @@ package enum OnceTool: ToolCommand {
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let limit = try LockTool.waitLimit(arguments)
-        let grace = try arguments.duration(LockTool.grace) ?? .seconds(5)
+        let grace = try arguments.duration(LockTool.grace) ?? LockTool.defaultGrace
         let path = try arguments.path(at: 0)
         return try await LockTool.reportingBusy(arguments) {
             let start = ContinuousClock.now

@@ -9,7 +9,6 @@ import Synchronization
 /// It is read to its end whatever becomes of the servers: a pipe that nobody reads would stop or end the work itself.
 final class ProgressFeed: Sendable {
     private struct State {
-        var splitter = LineSplitter()
         var newest = ProgressLine()
         var worker: ProgressWorker?
     }
@@ -21,7 +20,8 @@ final class ProgressFeed: Sendable {
     private let name: String
     private let total: Int64?
     private let state = Mutex(State())
-    private let isOver = OneShot<Void>()
+    /// With the reason if the input has not come to its end.
+    private let isOver = OneShot<(any Error)?>()
 
     init(path: String, worker: String, total: Int64?) {
         self.path = path
@@ -30,19 +30,21 @@ final class ProgressFeed: Sendable {
     }
 
     func report(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
-        try TerminalInput.start { self.take($0) }
+        let reader = Task { await read() }
         let work = Task { try await follow(arguments, context) }
         return try await withTaskCancellationHandler {
-            await isOver.outcome()
-            guard let result = await Patience.value(within: Self.limit, { await work.result }) else {
-                work.cancel()
+            let problem = await isOver.outcome()
+            let result = await Patience.value(within: Self.limit) { await work.result }
+            work.cancel()
+            if let problem { throw problem }
+            guard let result else {
                 throw ToolFailure("the last report of \(name) has reached no server", status: ExitCode.unreachable)
             }
             try result.get()
             return ExitCode.success
         } onCancel: {
             work.cancel()
-            isOver.fire(())
+            reader.cancel()
         }
     }
 
@@ -65,11 +67,11 @@ final class ProgressFeed: Sendable {
         }
     }
 
-    /// Returns when the input has ended; throws when the session is over before.
+    /// Returns when the input has ended; throws when it has failed, or the session is over before.
     private func untilOver(_ client: ZooKeeperClient) async throws {
         let isFinished = OneShot<Bool>()
         let ends = Task {
-            await isOver.outcome()
+            _ = await isOver.outcome()
             isFinished.fire(true)
         }
         let losses = Task {
@@ -81,6 +83,7 @@ final class ProgressFeed: Sendable {
         }
         guard await isFinished.outcome() else { throw ZooKeeperError(.sessionExpired) }
         try Task.checkCancellation()
+        if case let problem?? = isOver.value { throw problem }
     }
 
     private func attach(_ worker: ProgressWorker?) {
@@ -90,16 +93,20 @@ final class ProgressFeed: Sendable {
         }
     }
 
-    /// Takes a piece of the input, `nil` at its end. On the thread that reads.
-    private func take(_ piece: [UInt8]?) {
-        state.withLock { state in
-            for line in state.splitter.take(piece) {
-                guard let read = ProgressLine(line) else { continue }
-                state.newest.add(read)
-                if let worker = state.worker { read.report(to: worker) }
+    private func read() async {
+        do {
+            try await StandardInput.forEachLine { line in
+                guard let read = ProgressLine(ByteText.readable(line)) else { return true }
+                state.withLock { state in
+                    state.newest.add(read)
+                    if let worker = state.worker { read.report(to: worker) }
+                }
+                return true
             }
+            isOver.fire(nil)
+        } catch {
+            isOver.fire(error)
         }
-        if piece == nil { isOver.fire(()) }
     }
 }
 

@@ -6,7 +6,8 @@ import Recipes
 struct ToolQueue: Sendable {
     let take: @Sendable (Duration?) async throws -> [UInt8]
     let tryTake: @Sendable () async throws -> [UInt8]?
-    let receive: @Sendable () async throws -> QueueDelivery<[UInt8]>
+    let receive: @Sendable (Duration?) async throws -> QueueDelivery<[UInt8]>
+    let tryReceive: @Sendable () async throws -> QueueDelivery<[UInt8]>?
     let count: @Sendable () async throws -> Int
     /// Shows items from the head on; only some are in memory at any time.
     let forEach: @Sendable (Int, (QueueEntry) -> Void) async throws -> Void
@@ -14,7 +15,8 @@ struct ToolQueue: Sendable {
     init(_ queue: DistributedQueue<[UInt8]>) {
         take = { try await queue.take(timeout: $0) }
         tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive() }
+        receive = { try await queue.receive(timeout: $0) }
+        tryReceive = { try await queue.tryReceive() }
         count = { try await queue.count() }
         forEach = { try await queue.forEach(limit: $0, $1) }
     }
@@ -22,7 +24,8 @@ struct ToolQueue: Sendable {
     init(_ queue: PriorityQueue<[UInt8]>) {
         take = { try await queue.take(timeout: $0) }
         tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive() }
+        receive = { try await queue.receive(timeout: $0) }
+        tryReceive = { try await queue.tryReceive() }
         count = { try await queue.count() }
         forEach = { try await queue.forEach(limit: $0, $1) }
     }
@@ -30,7 +33,8 @@ struct ToolQueue: Sendable {
     init(_ queue: DelayQueue<[UInt8]>) {
         take = { try await queue.take(timeout: $0) }
         tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive() }
+        receive = { try await queue.receive(timeout: $0) }
+        tryReceive = { try await queue.tryReceive() }
         count = { try await queue.count() }
         forEach = { try await queue.forEach(limit: $0, $1) }
     }
@@ -43,7 +47,7 @@ enum QueueForm: Equatable {
         let path: String
         let layout: QueueLayout?
         let limit: Int?
-        let deliveries: Int
+        let deliveries: Int?
         let identity: String
     }
 
@@ -135,28 +139,21 @@ struct ConsumerProgress {
 }
 
 extension QueueTool {
-    /// How long a command may take to end once its item is lost.
-    private static let grace = Duration.seconds(5)
-
     /// Runs the command for one item after the other.
     static func consume(
         _ queue: ToolQueue, _ client: ZooKeeperClient, _ words: [String], _ progress: inout ConsumerProgress,
-        _ path: String,
-        _ context: ToolContext
+        _ path: String, _ grace: Duration, _ context: ToolContext
     ) async throws -> Int32 {
         let pauses = RetryPauses()
         while progress.left != 0 {
-            let delivery = try await queue.receive()
+            let delivery = try await queue.receive(nil)
             var environment = context.environment
             ItemVariables.set("CONCLAVE_ITEM", to: delivery.item, in: &environment)
             environment["CONCLAVE_DELIVERY"] = "\(delivery.count)"
             let command = HeldCommand(
                 words: words, path: path, token: delivery.token, grace: grace, client: client, isContended: false,
                 input: delivery.item)
-            let its = ToolContext(
-                console: context.console, environment: environment, interrupts: context.interrupts,
-                executable: context.executable)
-            let result = try await run(command, for: delivery, its)
+            let result = try await run(command, for: delivery, context.with(environment: environment))
             switch result {
             case .ended(status: 0):
                 try await delivery.finish()

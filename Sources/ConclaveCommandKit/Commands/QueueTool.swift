@@ -23,17 +23,19 @@ package enum QueueTool: ToolCommand {
             "put": "wait while there are this many items in the queue",
             "list": "print at most this many (default: 1000)",
         ])
-    static let lines = OptionSpecification("--lines", for: ["put": "make an item of each line of the standard input"])
+    static let lines = OptionSpecification(
+        "--lines", for: ["put": "make an item of each line of the standard input that is not empty"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
         for: ["take": "take this many items (default: 1)", "consume retry": "end after this many items"])
     static let timeout = OptionSpecification(
-        "--timeout", short: "-t", value: "TIME",
+        "--timeout", value: "TIME",
         for: ["put take": "wait at most this long for room or for an item: 500ms, 5s, 1m30s, 2h (default: no limit)"])
     static let try_ = OptionSpecification("--try", for: ["put take": "do not wait"])
     static let deliveries = OptionSpecification(
         "--deliveries", value: "NUMBER",
         for: ["consume": "try an item this many times, then move it to PATH-dead (default: 5)"])
+    static let grace = OptionSpecification("--grace", value: "TIME", for: ["consume": LockTool.grace.help])
     static let json = OptionSpecification("--json", for: ["take list": "print each item as a JSON object"])
 
     package static let specification = CommandSpecification(
@@ -43,7 +45,8 @@ package enum QueueTool: ToolCommand {
                 "put", "PATH [ITEM …]", arguments: 1...Int.max,
                 help: "append each ITEM, or the standard input as one item"),
             .init(
-                "take", "PATH", arguments: 1...1, help: "remove the first item and print it; wait if the queue is empty"
+                "take", "PATH", arguments: 1...1,
+                help: "print the first item, then remove it; wait if the queue is empty"
             ),
             .init(
                 "consume", "PATH -- COMMAND …", arguments: 2...Int.max, runsCommand: true,
@@ -63,7 +66,7 @@ package enum QueueTool: ToolCommand {
             here or on another machine. After a failure it first waits for 1 s, then for 4, 16 and 64 s. An item that has \
             failed too often goes to the queue PATH-dead.
 
-            \(LockTool.cutOff) The grace time is 5s.
+            \(LockTool.cutOff)
 
               conclave queue put /queues/mail --lines < addresses
               conclave queue consume /queues/mail -- sh -c 'send-mail "$CONCLAVE_ITEM"'
@@ -71,14 +74,14 @@ package enum QueueTool: ToolCommand {
             The nodes are those of DistributedQueue, PriorityQueue and DelayQueue. The last two have the same nodes as Curator's.
             """,
         options: [
-            form, priority, delay, layout, limit, lines, count, timeout, try_, deliveries, LockTool.identity, json,
+            form, priority, delay, layout, limit, lines, count, timeout, try_, deliveries, grace, LockTool.identity,
+            json,
         ]
             + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "there was no item, or no room, in time")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let action = arguments.action
-        let rest = Array(arguments.positional.dropFirst(2))
         let path = try arguments.path(at: 1)
         let form = try QueueForm(arguments)
         let layout = try QueueForm.layout(arguments)
@@ -86,24 +89,34 @@ package enum QueueTool: ToolCommand {
         let deliveries = try arguments.integer(deliveries, in: 1...1_000_000) ?? 5
         let wait = try LockTool.waitLimit(arguments)
         let count = try arguments.integer(count, in: 1...Int.max)
-        let items = action == "put" ? try await items(rest, arguments) : []
+        let grace = try arguments.duration(grace) ?? LockTool.defaultGrace
+        let items = action == "put" ? try await items(arguments) : []
         func settings(_ client: ZooKeeperClient) -> QueueForm.Settings {
             QueueForm.Settings(
-                client: client, path: path, layout: layout, limit: limit, deliveries: deliveries,
+                client: client, path: path, layout: layout, limit: limit,
+                deliveries: action == "take" ? nil : deliveries,
                 identity: LockTool.identity(arguments))
         }
         if action == "consume" {
             var progress = ConsumerProgress(left: count)
             // Items that were with a lost session are handed out again, here or elsewhere.
             return try await Comeback(arguments, context).run { client in
-                try await consume(form.queue(settings(client)), client, rest, &progress, path, context)
+                try await consume(
+                    form.queue(settings(client)), client, arguments.command ?? [], &progress, path, grace, context)
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
             let settings = settings(client)
             switch action {
             case "put": return try await form.put(items, settings, timeout: wait)
-            case "take": return try await take(form.queue(settings), count ?? 1, wait, arguments, context)
+            case "take":
+                let taker = QueueTaker(form, settings, wait: wait, console: context.console)
+                for _ in 0..<(count ?? 1) {
+                    try await taker.take(isLine: count != nil || arguments.has(json)) { item in
+                        arguments.has(json) ? Array(JSON.object([member(item)]).text.utf8) : item
+                    }
+                }
+                return ExitCode.success
             case "list":
                 try await list(form.queue(settings), limit ?? 1_000, arguments, context)
                 return ExitCode.success
@@ -117,52 +130,14 @@ package enum QueueTool: ToolCommand {
         }
     }
 
-    private static func items(_ words: [String], _ arguments: Arguments) async throws -> [[UInt8]] {
-        if !words.isEmpty {
+    private static func items(_ arguments: Arguments) async throws -> [[UInt8]] {
+        let given = arguments.positional.indices.dropFirst(2)
+        if !given.isEmpty {
             if arguments.has(lines) { throw UsageError("use --lines or ITEM, not both") }
-            return words.map { Array($0.utf8) }
+            return given.map(arguments.bytes(at:))
         }
-        let (pieces, send) = AsyncStream.makeStream(of: [UInt8].self)
-        try TerminalInput.start { piece in
-            if let piece { send.yield(piece) } else { send.finish() }
-        }
-        var bytes: [UInt8] = []
-        for await piece in pieces { bytes += piece }
-        try Task.checkCancellation()
-        guard arguments.has(lines) else { return [bytes] }
-        var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { Array($0) }
-        if lines.last == [] { lines.removeLast() }
-        return lines
-    }
-
-    private static func take(
-        _ queue: ToolQueue, _ count: Int, _ wait: Duration?, _ arguments: Arguments, _ context: ToolContext
-    ) async throws -> Int32 {
-        let path = arguments.positional[1]
-        let line = WaitingLine(
-            console: context.console, path: path, session: .none, isQuiet: wait == .zero)
-        for _ in 0..<count {
-            let item = try await line.during({ try await next(queue, wait) }) { "waiting for an item at \(path)" }
-            guard let item else {
-                throw ToolFailure("there is no item at \(path)", status: ExitCode.notAcquired)
-            }
-            if arguments.has(json) {
-                context.console.line(JSON.object([Self.member(item)]).text)
-            } else {
-                context.console.value(item, isLine: arguments.has(QueueTool.count))
-            }
-        }
-        return ExitCode.success
-    }
-
-    /// The first item; `nil` if there is none in time.
-    private static func next(_ queue: ToolQueue, _ wait: Duration?) async throws -> [UInt8]? {
-        if wait == .zero { return try await queue.tryTake() }
-        do {
-            return try await queue.take(wait)
-        } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-            return nil
-        }
+        guard arguments.has(lines) else { return [try await StandardInput.whole()] }
+        return try await StandardInput.allLines().filter { !$0.isEmpty }.map(ByteText.bytes)
     }
 
     private static func list(

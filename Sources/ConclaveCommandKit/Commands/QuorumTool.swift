@@ -19,7 +19,7 @@ package enum QuorumTool: ToolCommand {
         "--tls", value: "DIRECTORY", offers: .directories,
         help: "require mutual TLS at every port, with the files of 'conclave certificates DIRECTORY'")
     static let restart = OptionSpecification("--restart", help: "restart servers that have died")
-    static let verbose = OptionSpecification("--verbose", short: "-v", help: "show the logs of the servers")
+    static let verbose = OptionSpecification("--verbose", help: "show the logs of the servers")
 
     package static let specification = CommandSpecification(
         "quorum", summary: "run an ensemble of server processes on this machine", usage: "[OPTIONS]",

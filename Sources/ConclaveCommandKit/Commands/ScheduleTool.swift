@@ -11,107 +11,100 @@ package enum ScheduleTool: ToolCommand {
         "--missed", value: "RULE", offers: .words(["join", "catch-up", "skip"]),
         help: "times that have passed without a run: join them into one run (default), catch-up each, or skip them")
     static let late = OptionSpecification(
-        "--late", value: "TIME", help: "how late a run may begin with catch-up (default: 7d) or skip (default: 1m)")
+        "--late", value: "TIME",
+        help: "how late a run, or another attempt at it, may begin with catch-up (default: 7d) or skip (default: 1m)")
     static let overrun = OptionSpecification(
         "--overrun", value: "RULE", offers: .words(["delay", "skip"]),
         help: "times that come while COMMAND runs: delay them (default) or skip them")
     static let attempts = OptionSpecification(
         "--attempts", value: "NUMBER",
         help: "begin a due time up to this often if its host dies or is stopped meanwhile (default: 1)")
+    static let timeLimit = OptionSpecification("--time-limit", value: "TIME", help: StepCommand.timeLimitHelp)
+    static let drain = OptionSpecification(
+        "--drain", value: "TIME",
+        help:
+            "after a signal let COMMAND go on for at most this long; a second signal stops it (default: pass signals on)"
+    )
+    static let handOver = OptionSpecification(
+        "--hand-over-after", value: "NUMBER",
+        help: "give the duty to another host after this many failures in a row; 0 for never (default: 3)")
+
+    /// The options of a scheduler, which no action takes.
+    private static let serving = [
+        missed, late, overrun, attempts, timeLimit, handOver, drain, LockTool.identity, LockTool.grace,
+    ]
 
     package static let specification = CommandSpecification(
         "schedule", summary: "run a command on a cron schedule, once in the cluster",
         usage: "TIMES PATH [OPTIONS] -- COMMAND …",
         details: """
             Start the same line on several hosts. One of them is on duty and runs COMMAND at each due time; another takes over \
-            when it is gone. Goes on after failures of COMMAND and after outages, until a signal ends it. 'conclave inspect PATH' \
-            shows the next time and the last runs.
+            when it is gone. Goes on after failures of COMMAND and after outages, until a signal ends it.
 
-            TIMES is a cron expression in quotes, a short form such as @daily, or an interval:
-              conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin -- ./nightly.sh
+            TIMES is a cron expression in quotes: minute, hour, day, month and weekday, with seconds in front if there are six. \
+            CRON_TZ=ZONE may stand before it. It may also be a short form such as @daily, or an interval. Intervals count from \
+            1970, so '@every 7d' means Thursdays at 0:00 UTC.
+              conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin --time-limit 2h -- ./nightly.sh
               conclave schedule '@every 90s' /jobs/poll -- ./poll.sh
+              conclave schedule status /jobs/nightly || ./alert.sh
+
+            \(LockTool.jobs)
 
             \(LockTool.cutOff)
 
             COMMAND is stopped if the duty is lost. It finds these variables in its environment:
               CONCLAVE_FENCING_TOKEN  a number that is higher for each run
               CONCLAVE_DUE            the due time, in seconds since 1970
+              CONCLAVE_DUE_MS         the same in milliseconds
               CONCLAVE_FIRST_DUE      the first of the times that were joined
               CONCLAVE_ATTEMPT        1, or more for a run that is repeated
+              CONCLAVE_MANUAL         1 after 'conclave schedule run', else 0
             """,
-        form: .runsCommand,
-        options: [zone, missed, late, overrun, attempts, LockTool.identity, LockTool.grace, ServiceClient.quiet]
-            + ConnectionOptions.all, arguments: 2...Int.max, statuses: ConnectionOptions.statuses)
+        form: .runsCommand, besides: ScheduleActions.all,
+        options: [zone] + serving + [ServiceClient.quiet] + ScheduleActions.options + ConnectionOptions.all,
+        arguments: 2...Int.max, statuses: ConnectionOptions.statuses + ScheduleActions.statuses)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
-        let (timetable, missed, overrun) = (
-            try timetable(arguments), try missedRule(arguments), try overrunRule(arguments)
-        )
+        guard arguments.command == nil else { return try await serve(arguments, context) }
+        if let idle = (serving + (arguments.action == "next" ? [] : [zone])).first(where: arguments.has) {
+            throw UsageError("\(idle.name) is for the form with COMMAND, not for \(arguments.action)")
+        }
+        return try await ScheduleActions.run(arguments, context)
+    }
+
+    private static func serve(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        guard arguments.positional.count == 2 else {
+            throw UsageError("too many arguments before --; put TIMES in quotes, as in '0 3 * * *'")
+        }
+        if arguments.positional[0].hasPrefix("/") {
+            throw UsageError("TIMES comes before PATH; expected: \(specification.usage)")
+        }
+        let timetable = try timetable(arguments, at: 0)
+        let (missed, overrun) = (try missedRule(arguments), try overrunRule(arguments))
         let path = try arguments.path(at: 1)
         let attempts = try arguments.integer(attempts, in: 1...1_000_000) ?? 1
-        let grace = try arguments.duration(LockTool.grace) ?? .seconds(5)
-        let words = arguments.command ?? []
-        try ProgramPath.check(words, along: context.environment["PATH"])
+        let failures = try arguments.integer(handOver, in: 0...1_000_000) ?? 3
+        let limit = try arguments.positiveDuration(timeLimit)
         let (service, closing) = (ServiceClient(arguments, context), OneShot<Void>())
+        let command = ScheduledCommand(
+            words: arguments.command ?? [], path: path, grace: try arguments.duration(LockTool.grace),
+            drain: try arguments.duration(drain), service: service, context: context)
+        try ProgramPath.check(command.words, along: context.environment["PATH"])
         try await service.run { client in
-            if let next = timetable.next(afterMilliseconds: SystemClock.wallTime().milliseconds) {
-                service.say("\(path) is due next at \(DateText.java(next))")
-            }
-            let schedule = Schedule(
-                client, at: path, timetable, missed: missed, overrun: overrun, attempts: attempts,
-                identity: LockTool.identity(arguments))
-            try await schedule.run(closing: closing) { run in
-                service.say("runs \(words[0]), due at \(DateText.java(run.dueMilliseconds))")
-                // A signal that comes meanwhile is the command's, and ends this process after it.
-                defer { if context.interrupts.handled != nil { closing.fire(()) } }
-                let command = HeldCommand(
-                    words: words, path: path, token: run.token, grace: grace, client: client.session)
-                try await perform(command, run, context)
+            var schedule = Schedule(
+                client, at: path, timetable, missed: missed, overrun: overrun, attempts: attempts, timeLimit: limit,
+                handOverAfter: failures == 0 ? nil : failures, identity: LockTool.identity(arguments))
+            schedule.observer = { service.say("\(path) \(ScheduleText.outlook($0))") }
+            try await schedule.run(closing: closing) {
+                try await command.perform($0, on: client.session, closing: closing)
             }
         }
         return context.interrupts.last.map(ExitCode.signal) ?? ExitCode.success
     }
 
-    private static func perform(_ command: HeldCommand, _ run: Schedule.Run, _ context: ToolContext) async throws {
-        var environment = context.environment
-        environment["CONCLAVE_DUE"] = "\(run.dueMilliseconds / 1_000)"
-        environment["CONCLAVE_FIRST_DUE"] = "\(run.firstDueMilliseconds / 1_000)"
-        environment["CONCLAVE_ATTEMPT"] = "\(run.attempt)"
-        let inner = ToolContext(
-            console: context.console, environment: environment, interrupts: context.interrupts,
-            executable: context.executable)
-        let result: HeldCommand.Result
+    static func timetable(_ arguments: Arguments, at index: Int) throws(UsageError) -> Timetable {
         do {
-            result = try await command.run(inner) { () async throws(CancellationError) in try await run.lost() }
-        } catch let failure as ToolFailure {
-            throw CommandFailure(failure)
-        }
-        if case .lost = result {
-            // The job is stopped a little before the duty is lost. Only the loss records the run as interrupted, by cancelling this task.
-            run.giveUp()
-            try await OneShot<Void>().wait()
-        }
-        guard result != .ended(status: 0) else { return }
-        guard case .ended(let status) = result, context.interrupts.handled == nil else { throw CancellationError() }
-        throw CommandFailure(command.words[0], status: status)
-    }
-
-    private static func timetable(_ arguments: Arguments) throws(UsageError) -> Timetable {
-        guard arguments.positional.count == 2 else {
-            throw UsageError("too many arguments before --; put TIMES in quotes, as in '0 3 * * *'")
-        }
-        let text = arguments.positional[0]
-        let words = text.split(whereSeparator: \.isWhitespace)
-        var interval: Duration?
-        if text.hasPrefix("/") { throw UsageError("TIMES comes before PATH; expected: \(specification.usage)") }
-        if words.first == "@every" {
-            interval = words.count == 2 ? DurationText.parse(String(words[1])) : nil
-            guard interval != nil else { throw UsageError("an interval looks like '@every 90s' or '@every 1h30m'") }
-            guard !arguments.has(zone) else { throw UsageError("an interval has no time zone") }
-        }
-        do throws(ZooKeeperError) {
-            if let interval { return try Timetable(every: interval) }
-            return try Timetable(text, timeZone: arguments.text(zone) ?? "UTC")
+            return try Timetable(arguments.positional[index], zone: arguments.text(zone))
         } catch {
             throw UsageError(error.message)
         }

@@ -49,7 +49,7 @@ package enum SemaphoreTool: ToolCommand {
         }
         let permits = try arguments.integer(permits, in: 1...DistributedSemaphore.permitLimit) ?? 1
         let wait = try LockTool.waitLimit(arguments)
-        let grace = try arguments.duration(LockTool.grace) ?? .seconds(5)
+        let grace = try arguments.duration(LockTool.grace) ?? LockTool.defaultGrace
         let path = try arguments.path(at: 0, allowsRoot: true)
         return try await LockTool.reportingBusy(arguments) {
             let start = ContinuousClock.now

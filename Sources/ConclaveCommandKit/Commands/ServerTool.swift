@@ -16,7 +16,7 @@ package enum ServerTool: ToolCommand {
     static let adminPort = OptionSpecification(
         "--admin-port", value: "PORT",
         help: "HTTP port for the console, metrics and admin commands (default: none); 0 picks a free one")
-    static let verbose = OptionSpecification("--verbose", short: "-v", help: "write more details to the log")
+    static let verbose = OptionSpecification("--verbose", help: "write more details to the log")
 
     package static let specification = CommandSpecification(
         "server", summary: "run a server in the foreground", usage: "CONFIG | --data-dir DIRECTORY [OPTIONS]",
@@ -56,8 +56,8 @@ package enum ServerTool: ToolCommand {
         let announcement = Task {
             await server.untilServing()
             guard server.isServing else { return }
-            context.console.line("serving clients on \(server.listeningAddress)")
-            if let address = server.secureAddress { context.console.line("serving clients with TLS on \(address)") }
+            context.console.report("serving clients on \(server.listeningAddress)")
+            if let address = server.secureAddress { context.console.report("serving clients with TLS on \(address)") }
         }
         defer { announcement.cancel() }
         // A server is meant to be stopped by a signal: that is its regular end, and no failure.

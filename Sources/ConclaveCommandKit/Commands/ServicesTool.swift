@@ -115,7 +115,7 @@ package enum ServicesTool: ToolCommand {
             patience = nil
             let services = Directory(client, at: arguments.text(base) ?? "/services")
             let ending = try await services.withRegistration(instance, timeout: timeout) { registration in
-                context.console.line(
+                context.console.report(
                     arguments.has(json) ? json(registration.instance).text : "registered \(registration.path)")
                 return try await registration.ended()
             }

@@ -8,13 +8,17 @@ package enum ShellTool: ToolCommand {
         "--read-only", short: "-r",
         help: "accept a server that has lost its quorum; it only answers reads, and the data may be old")
 
+    static let stopOnError = OptionSpecification(
+        "--stop-on-error", short: "-e", help: "end a script at the first command that fails, with its status")
+
     package static let specification = CommandSpecification(
         "shell", summary: "read and change nodes, with the commands of zkCli.sh",
         usage: "[OPTIONS] [COMMAND [ARGUMENTS]]",
         details: """
             Without a command it is interactive: Tab completes commands and paths, the arrow keys bring back earlier lines, \
             and events of watches appear above the line that you type. Your lines are kept in ~/.conclave_history, without \
-            credentials. If the standard input is not a terminal, each of its lines is run as a command.
+            credentials. If the standard input is not a terminal, each of its lines is run as a command, and the status is \
+            that of the last one. Empty lines and lines that begin with # do not count.
 
             With a command it runs that command:
               conclave shell ls -R /
@@ -22,7 +26,7 @@ package enum ShellTool: ToolCommand {
 
             'conclave shell help' lists the commands.
             """,
-        form: .optionsFirst, options: ConnectionOptions.all + [readOnly], arguments: 0...Int.max,
+        form: .optionsFirst, options: ConnectionOptions.all + [readOnly, stopOnError], arguments: 0...Int.max,
         offers: .words(ShellCommand.all.map(\.name)),
         statuses: ConnectionOptions.statuses + [(ExitCode.commandNotFound, "there is no such shell command")])
 
@@ -36,35 +40,36 @@ package enum ShellTool: ToolCommand {
         }
         let console = context.console
         let session = ShellSession(server: server, options: options, console: console, report: { console.line($0) })
-        return try await withShell(session, arguments.positional)
+        return try await withShell(session, arguments.exactPositional, stops: arguments.has(stopOnError))
     }
 
-    private static func withShell(_ session: ShellSession, _ words: [String]) async throws -> Int32 {
+    private static func withShell(_ session: ShellSession, _ words: [String], stops: Bool) async throws -> Int32 {
         // Help needs no server, and a command that does not exist never will.
         if let name = words.first, name == "help" || name == "version" || ShellCommand.find(name) == nil {
             return status(of: await session.execute(words))
         }
         try await session.connect()
-        let status = words.isEmpty ? try await runLines(session) : status(of: await session.execute(words))
-        await session.close()
-        return status
+        do {
+            let status =
+                words.isEmpty ? try await runLines(session, stops: stops) : status(of: await session.execute(words))
+            await session.close()
+            return status
+        } catch {
+            await session.close()
+            throw error
+        }
     }
 
-    /// Runs every line of the standard input; the status is that of the last command.
-    private static func runLines(_ session: ShellSession) async throws -> Int32 {
-        let (pieces, send) = AsyncStream.makeStream(of: [UInt8]?.self)
-        try TerminalInput.start { piece in
-            send.yield(piece)
-            if piece == nil { send.finish() }
-        }
-        var splitter = LineSplitter()
-        var last = ExitCode.success
-        for await piece in pieces {
-            for line in splitter.take(piece) where !Task.isCancelled {
-                let outcome = await session.execute(line: line)
-                if outcome == .quit { return last }
-                last = status(of: outcome)
-            }
+    /// Runs the lines of the standard input; the status is that of the last command.
+    private static func runLines(_ session: ShellSession, stops: Bool) async throws -> Int32 {
+        var (last, number) = (ExitCode.success, 0)
+        try await StandardInput.forEachLine { line in
+            number += 1
+            if ShellLine.saysNothing(line) { return true }
+            guard case .status(let status) = await session.execute(line: line) else { return false }
+            last = status
+            if stops, status != ExitCode.success { throw ToolFailure("stopped at line \(number)", status: status) }
+            return true
         }
         return last
     }

@@ -5,7 +5,7 @@ import ConclaveSystem
 /// `conclave snapshot`: what is in a snapshot.
 package enum SnapshotTool: ToolCommand {
     static let verbose = OptionSpecification(
-        "--verbose", short: "-v", help: "print every node with its stat, the sessions and the access control lists")
+        "--verbose", help: "print every node with its stat, the sessions and the access control lists")
     static let json = OptionSpecification(
         "--json", help: "print one JSON object a line; with --verbose one for each node")
 

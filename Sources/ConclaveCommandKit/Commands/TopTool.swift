@@ -11,7 +11,7 @@ package enum TopTool: ToolCommand {
     static let interval = OptionSpecification(
         "--interval", value: "TIME", help: "time between two looks, at least 100ms (default: 1s)")
     static let count = OptionSpecification(
-        "--count", short: "-n", value: "NUMBER", help: "end after this many looks (default: 1, on a terminal never)")
+        "--count", value: "NUMBER", help: "end after this many looks (default: 1, on a terminal never)")
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", help: "wait at most this long for an answer (default: 2s)")
     static let json = OptionSpecification("--json", help: "print one JSON object for each look")
@@ -63,8 +63,8 @@ package enum TopTool: ToolCommand {
         let lines = board.lines(width: size.0, style: console.style)
         guard isLive else { return console.line((isFirst ? "" : "\n") + lines.joined(separator: "\n")) }
         // Drawn over the last picture without wrapping, in one write: the terminal is in order whenever the process ends.
-        let picture = lines.prefix(max(1, size.1 - 1)).map { "\u{1B}[2K\($0)\n" }.joined()
-        console.write((isFirst ? "\u{1B}[2J" : "") + "\u{1B}[H\u{1B}[?7l" + picture + "\u{1B}[?7h\u{1B}[J")
+        let picture = lines.prefix(max(1, size.1 - 1)).map { "\u{1B}[2K\(console.shown($0))\n" }.joined()
+        console.draw((isFirst ? "\u{1B}[2J" : "") + "\u{1B}[H\u{1B}[?7l" + picture + "\u{1B}[?7h\u{1B}[J")
     }
 
     /// Asks all at once.

@@ -31,14 +31,10 @@ extension DataText {
     package static func preview(_ data: [UInt8], limit: Int = 120) -> String {
         let head = data.prefix(limit)
         let rest = data.count > limit ? "… (\(data.count) bytes)" : ""
-        if let text = String(validating: head, as: UTF8.self), text.unicodeScalars.allSatisfy(isPrintable) {
+        if let text = String(validating: head, as: UTF8.self), !text.unicodeScalars.contains(where: \.isControl) {
             return "\"" + text + "\"" + rest
         }
         return "0x" + head.prefix(limit / 2).map { hexadecimal(Int($0), digits: 2) }.joined()
             + (data.count > limit / 2 ? "… (\(data.count) bytes)" : "")
-    }
-
-    private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
-        scalar.value >= 0x20 && !(0x7F..<0xA0).contains(scalar.value)
     }
 }

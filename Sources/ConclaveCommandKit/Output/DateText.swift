@@ -1,3 +1,5 @@
+import ConclaveCore
+
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)
@@ -27,6 +29,19 @@ package enum DateText {
         let date = "\(Int(time.tm_year) + 1900)-\(two(time.tm_mon + 1))-\(two(time.tm_mday))"
         let fraction = String(1000 + remainder(milliseconds)).dropFirst()
         return "\(date) \(clock(time)).\(fraction)"
+    }
+
+    /// As RFC 3339 has it, on clocks that are so far ahead of UTC: `2026-11-21T04:03:19+01:00`, and `Sat`.
+    static func iso(_ milliseconds: Int64, offsetSeconds: Int64) -> (text: String, weekday: String) {
+        let second = (milliseconds - remainder(milliseconds)) / 1_000 + offsetSeconds
+        let day = CalendarDay(second: second)
+        let time = Int32(second - day.number * CalendarDay.seconds)
+        let fraction = remainder(milliseconds) == 0 ? "" : "." + String(1_000 + remainder(milliseconds)).dropFirst()
+        let minutes = Int32(abs(offsetSeconds) / 60)
+        let date = "\(day.year)-\(two(Int32(day.month)))-\(two(Int32(day.day)))"
+        let clock = "\(two(time / 3_600)):\(two(time / 60 % 60)):\(two(time % 60))\(fraction)"
+        let offset = "\(offsetSeconds < 0 ? "-" : "+")\(two(minutes / 60)):\(two(minutes % 60))"
+        return ("\(date)T\(clock)\(offset)", String(names("SunMonTueWedThuFriSat", Int32(day.weekday))))
     }
 
     private static func local(_ milliseconds: Int64) -> tm {

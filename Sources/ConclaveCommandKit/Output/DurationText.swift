@@ -1,38 +1,9 @@
+import ConclaveCore
+
 /// Times as people write and read them.
 package enum DurationText {
-    private static let units: [(suffix: String, seconds: Double)] = [
-        ("d", 86_400), ("h", 3600), ("m", 60), ("s", 1), ("ms", 0.001),
-    ]
-    private static let longestSeconds = 1e9
-
-    /// `500ms`, `5s`, `5` (seconds too), `1.5s`, `2m`, `1h`, `1d`, and several of them, the larger first: `1m30s`;
-    /// `nil` for anything else, negative ones included.
-    package static func parse(_ text: String) -> Duration? {
-        if let seconds = number(text) { return duration(seconds) }
-        var rest = text[...]
-        var seconds = 0.0
-        var next = units[...]
-        while !rest.isEmpty {
-            let digits = rest.prefix { $0.isNumber || $0 == "." }
-            let suffix = rest.dropFirst(digits.count).prefix { $0.isLetter }
-            guard let value = number(digits), let index = next.firstIndex(where: { $0.suffix == suffix }) else {
-                return nil
-            }
-            seconds += value * next[index].seconds
-            next = next[(index + 1)...]
-            rest = rest.dropFirst(digits.count + suffix.count)
-        }
-        return text.isEmpty ? nil : duration(seconds)
-    }
-
-    private static func number(_ digits: some StringProtocol) -> Double? {
-        guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }) else { return nil }
-        return Double(digits)
-    }
-
-    private static func duration(_ seconds: Double) -> Duration? {
-        seconds <= longestSeconds ? .milliseconds(Int64((seconds * 1000).rounded())) : nil
-    }
+    /// See `WrittenDuration`.
+    package static func parse(_ text: String) -> Duration? { WrittenDuration.parse(text) }
 
     /// With three significant digits: `870 µs`, `12.3 ms`, `4.21 s`; from a minute on `3 min 20 s`, `2 h 5 min`, `4 d 3
     /// h`.

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// A value in JSON (RFC 8259), for output that scripts read.
 package enum JSON: Sendable, Equatable {
     case null
@@ -53,7 +55,7 @@ package enum JSON: Sendable, Equatable {
             case "\n": result += "\\n"
             case "\r": result += "\\r"
             case "\t": result += "\\t"
-            case _ where scalar.value < 0x20 || scalar.value == 0x7F:
+            case _ where scalar.isControl:
                 let digits = String(scalar.value, radix: 16)
                 result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
             default: result.unicodeScalars.append(scalar)

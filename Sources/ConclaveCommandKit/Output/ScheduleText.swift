@@ -7,9 +7,11 @@ enum ScheduleText {
         var lines = [style.bold("\(path): \(status.timetable.visible())")]
         if let next = status.nextMilliseconds {
             let time = DurationText.format(.milliseconds(abs(next - now)))
-            lines.append(
-                "next: \(DateText.java(next)), " + (next >= now ? "in \(time)" : style.yellow("\(time) overdue")))
+            let past = status.pausedMilliseconds == nil ? style.yellow("\(time) overdue") : "\(time) ago"
+            lines.append("next: \(DateText.java(next)), " + (next >= now ? "in \(time)" : past))
         }
+        if let since = status.pausedMilliseconds { lines.append(style.yellow("paused since \(DateText.java(since))")) }
+        if status.isRunRequested { lines.append("a run has been asked for") }
         let duty = status.schedulers.first.map {
             "\(InspectTool.name($0)), and \(status.schedulers.count - 1) standing by"
         }
@@ -17,6 +19,13 @@ enum ScheduleText {
         guard !status.runs.isEmpty else { return lines }
         let head = ["due", "outcome", "took", "by", "token"].map(style.dim)
         return lines + Columns.table([head] + status.runs.map { row($0, style) })
+    }
+
+    /// What comes next, as the end of a sentence that begins with the path.
+    static func outlook(_ status: Schedule.Status) -> String {
+        if let since = status.pausedMilliseconds { return "is paused since \(DateText.java(since))" }
+        guard let next = status.nextMilliseconds else { return "is never due again" }
+        return (status.isOverdue(by: .seconds(1)) ? "is overdue since " : "is due next at ") + DateText.java(next)
     }
 
     private static func row(_ run: Schedule.Record, _ style: Style) -> [String] {
@@ -34,6 +43,7 @@ enum ScheduleText {
         if run.firstDueMilliseconds < run.dueMilliseconds {
             notes.append("all times since \(DateText.precise(run.firstDueMilliseconds))")
         }
+        if run.isManual { notes.append("asked for") }
         if run.attempt > 1 { notes.append("attempt \(run.attempt)") }
         if let reason = run.reason { notes.append(reason.visible()) }
         let cells = [
@@ -42,11 +52,12 @@ enum ScheduleText {
         return notes.isEmpty ? cells : cells + [notes.joined(separator: "; ")]
     }
 
-    static func json(_ status: Schedule.Status) -> JSON {
-        .object([
+    static func members(_ status: Schedule.Status) -> [(key: String, value: JSON)] {
+        [
             ("timetable", .string(status.timetable)), ("next", time(status.nextMilliseconds)),
-            ("runs", .array(status.runs.map(json))),
-        ])
+            ("runs", .array(status.runs.map(json))), ("paused", time(status.pausedMilliseconds)),
+            ("runRequested", .bool(status.isRunRequested)),
+        ]
     }
 
     private static func json(_ run: Schedule.Record) -> JSON {
@@ -56,6 +67,7 @@ enum ScheduleText {
             ("outcome", text(run.outcome.rawValue)), ("reason", text(run.reason)),
             ("token", text(run.token?.description)),
             ("started", time(run.startedMilliseconds)), ("ended", time(run.endedMilliseconds)),
+            ("manual", .bool(run.isManual)),
         ])
     }
 

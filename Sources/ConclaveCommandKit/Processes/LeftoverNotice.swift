@@ -6,8 +6,15 @@ struct LeftoverNotice: Sendable {
     private static let delay = Duration.seconds(3)
     private static let nameLimit = 5
 
-    let path: String
-    let command: String
+    private let command: String
+    private let consequence: String
+
+    init(path: String, command: String) { self.init(command: command, consequence: "\(path) stays held") }
+
+    init(command: String, consequence: String) {
+        self.command = command
+        self.consequence = consequence
+    }
 
     /// Waits for the command's end, and writes a line if the job then is not over soon. Ends when it is cancelled.
     func watch(_ job: Job, _ console: Console) async {
@@ -21,6 +28,6 @@ struct LeftoverNotice: Sendable {
         var names = programs.prefix(Self.nameLimit).map { "\($0.name) (\($0.id))" }.joined(separator: ", ")
         if programs.count > Self.nameLimit { names += " and \(programs.count - Self.nameLimit) more" }
         let who = names.isEmpty ? "programs that it started work" : "still at work: \(names)"
-        return "\(Tool.name): \(command) has ended, but \(path) stays held; \(who)"
+        return "\(Tool.name): \(command) has ended, but \(consequence); \(who)"
     }
 }

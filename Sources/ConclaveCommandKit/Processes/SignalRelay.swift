@@ -10,7 +10,7 @@ final class SignalRelay: Sendable {
 
     /// `timeout` and shells send a signal to a process and then to its group, which is one request. Programs that get it
     /// directly see one too, for a signal that waits to be felt does not come twice.
-    private static let oneRequest = Duration.milliseconds(50)
+    static let oneRequest = Duration.milliseconds(50)
 
     private let state = Mutex(State())
 

@@ -105,7 +105,7 @@ struct QuorumRunner: Sendable {
         case .limitGrace(let stage, let milliseconds): post(.graceOver(stage), after: milliseconds)
         case .tell(let text): context.console.errorLine(text)
         case .warn(let text): context.console.errorLine(context.console.errorStyle.yellow(text))
-        case .announce: context.console.line("serving clients on \(plan.connectString)")
+        case .announce: context.console.report("serving clients on \(plan.connectString)")
         case .finish: break
         }
     }
@@ -156,13 +156,13 @@ struct QuorumRunner: Sendable {
     private mutating func showProgress() {
         guard context.console.errorsAreTerminal, let progress = machine.progress else { return erase() }
         let time = DurationText.format(.seconds((ContinuousClock.now - start).components.seconds))
-        context.console.errors.write("\r\u{1B}[K" + context.console.errorStyle.dim("starting: \(progress) (\(time))"))
+        context.console.statusLine(context.console.errorStyle.dim("starting: \(progress) (\(time))"))
         isLineShown = true
     }
 
     private mutating func erase() {
         guard isLineShown else { return }
-        context.console.errors.write("\r\u{1B}[K")
+        context.console.statusLine("")
         isLineShown = false
     }
 }

@@ -54,7 +54,12 @@ package struct InteractiveShell {
         do { try TerminalMode.makeRaw() } catch { throw ToolFailure("the terminal cannot be set up: \(error)") }
         defer { TerminalMode.restore() }
         let send = send
-        try TerminalInput.start { send.yield(.bytes($0)) }
+        let keyboard = Task {
+            // A terminal that cannot be read has been hung up.
+            while let bytes = try? await StandardInput.next() { send.yield(.bytes(bytes)) }
+            send.yield(.bytes(nil))
+        }
+        defer { keyboard.cancel() }
         // Without them the line is drawn anew at the next key.
         try? Signals.handle([.windowChanged, .resume]) { _ in send.yield(.terminalChanged) }
         defer { Signals.restoreDefault([.windowChanged, .resume]) }
@@ -153,17 +158,17 @@ package struct InteractiveShell {
         switch editor.handle(key) {
         case .none: break
         case .redraw: await redraw()
-        case .bell: console.write("\u{07}")
+        case .bell: console.draw("\u{07}")
         case .submit(let line): await submit(line)
         case .complete: await requestCompletion()
         case .interrupt:
-            console.write("^C\r\n")
+            console.draw("^C\r\n")
             await redraw()
         case .clearScreen:
-            console.write("\u{1B}[H\u{1B}[2J")
+            console.draw("\u{1B}[H\u{1B}[2J")
             await redraw()
         case .endOfInput:
-            console.write("\r\n")
+            console.draw("\r\n")
             return false
         }
         return true
@@ -171,7 +176,7 @@ package struct InteractiveShell {
 
     private mutating func submit(_ line: String) async {
         // The line stays on the screen as it was typed.
-        console.write(editorDrawing(of: line) + "\r\n")
+        console.draw(editorDrawing(of: line) + "\r\n")
         if editor.history.add(line), HistoryFile.isSafe(line) { historyFile?.append(line) }
         let session = session
         start { await session.execute(line: line) }
@@ -195,7 +200,7 @@ package struct InteractiveShell {
         let line = editor.line
         switch ShellCompletion.request(line: editor.characters, cursor: editor.cursor) {
         case .nothing:
-            console.write("\u{07}")
+            console.draw("\u{07}")
         case .words(let words, let range):
             await complete(words, typed: String(editor.characters[range.clamped(to: 0..<editor.cursor)]), range: range)
         case .children(let parent, let prefix, let range):
@@ -215,7 +220,7 @@ package struct InteractiveShell {
         if let text, text != String(editor.characters[range.clamped(to: 0..<editor.characters.count)]) {
             editor.replace(range, with: text)
         } else if choices.isEmpty {
-            console.write("\u{07}")
+            console.draw("\u{07}")
         } else {
             show(choices)
         }
@@ -234,13 +239,13 @@ package struct InteractiveShell {
     // MARK: Screen
 
     private func erase() {
-        if running == nil { console.write("\r\u{1B}[K") }
+        if running == nil { console.draw("\r\u{1B}[K") }
     }
 
     private mutating func redraw() async {
         guard running == nil else { return }
         let text = await session.prompt
-        prompt = LineEditor.Prompt(console.style.dim(text), columns: TextWidth.columns(text))
-        console.write(editor.drawing(prompt: prompt, width: TerminalMode.windowSize()?.columns ?? 80))
+        prompt = LineEditor.Prompt(console.shown(console.style.dim(text)), columns: TextWidth.columns(text))
+        console.draw(editor.drawing(prompt: prompt, width: TerminalMode.windowSize()?.columns ?? 80))
     }
 }

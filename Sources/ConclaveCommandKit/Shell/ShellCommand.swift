@@ -37,6 +37,7 @@ package struct ShellCommand: Sendable {
         .init("delete", "[-v version] path", valued: ["v"], arguments: 1...1),
         .init("deleteall", "path [-b batch size]", valued: ["b"], arguments: 1...1),
         .init("delquota", "[-n|-b|-N|-B] path", flags: "nbNB", arguments: 1...1),
+        .init("exit", "", arguments: 0...0, takesPath: false),
         .init("get", "[-s] [-w] [-b] [-x] path", flags: "swbx", arguments: 1...1),
         .init("getAcl", "[-s] path", flags: "s", arguments: 1...1),
         .init("getAllChildrenNumber", "path", arguments: 1...1),

@@ -16,6 +16,9 @@ package enum ShellLine {
         package let isClosed: Bool
     }
 
+    /// Whether a line is empty or a comment, which begins with `#`.
+    package static func saysNothing(_ line: String) -> Bool { line.first { !$0.isBlank } ?? "#" == "#" }
+
     package static func split(_ line: String) throws(OpenQuotation) -> [String] {
         let words = words(of: Array(line))
         if let open = words.first(where: { !$0.isClosed }) {
@@ -31,7 +34,7 @@ package enum ShellLine {
         while index < characters.count {
             let start = index
             let first = characters[index]
-            if first.isWhitespace {
+            if first.isBlank {
                 index += 1
             } else if first == "\"" || first == "'" {
                 let end = characters[(index + 1)...].firstIndex(of: first)
@@ -39,7 +42,7 @@ package enum ShellLine {
                 index = end.map { $0 + 1 } ?? characters.count
                 words.append(Word(text: String(text), range: start..<index, isClosed: end != nil))
             } else {
-                index = characters[index...].firstIndex { $0.isWhitespace } ?? characters.count
+                index = characters[index...].firstIndex { $0.isBlank } ?? characters.count
                 words.append(Word(text: String(characters[start..<index]), range: start..<index, isClosed: true))
             }
         }
@@ -50,9 +53,14 @@ package enum ShellLine {
     /// come back as they are.
     package static func quote(_ word: String) -> String {
         let needsQuotes =
-            word.isEmpty || word.contains(where: \.isWhitespace) || word.first == "\"" || word.first == "'"
+            word.isEmpty || word.contains(where: \.isBlank) || word.first == "\"" || word.first == "'"
         guard needsQuotes else { return word }
         if !word.contains("\"") { return "\"\(word)\"" }
         return word.contains("'") ? word : "'\(word)'"
     }
+}
+
+extension Character {
+    /// What Java's `\s` matches. A no-break space is a part of a word.
+    fileprivate var isBlank: Bool { isASCII && isWhitespace }
 }

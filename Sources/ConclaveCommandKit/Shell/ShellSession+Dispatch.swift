@@ -93,7 +93,7 @@ extension ShellSession {
     // MARK: The connection
 
     private func addAuth(_ arguments: ShellArguments) async throws {
-        let secret = Array(arguments.positional[1].utf8)
+        let secret = Array(ByteText.readable(arguments.positional[1]).utf8)
         try await connected().authenticate(Credential(scheme: arguments.positional[0], secret: secret))
     }
 
@@ -107,7 +107,7 @@ extension ShellSession {
         let client = try connected()
         let node: NodeData
         if arguments.has("w") {
-            let (watched, change) = try await client.watchData(at: "/zookeeper/config")
+            let (watched, change) = try await client.watchConfiguration()
             listen(for: change)
             node = watched
         } else {

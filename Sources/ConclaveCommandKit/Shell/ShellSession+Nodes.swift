@@ -17,7 +17,7 @@ extension ShellSession {
         if let sentence = ShellErrorText.sentence(forPath: isSequential ? path + "1" : path) {
             throw ShellError(sentence)
         }
-        let data = arguments.positional.count > 1 ? Array(arguments.positional[1].utf8) : nil
+        let data = arguments.positional.count > 1 ? ByteText.bytes(arguments.positional[1]) : nil
         let acl = try arguments.positional.count > 2 ? ACLText.parse(arguments.positional[2]) : unnamedACL
         let node = try await connected().create(path, data, mode: mode, acl: acl)
         console.errorLine("Created \(node.path)")
@@ -100,7 +100,7 @@ extension ShellSession {
 
     func set(_ arguments: ShellArguments) async throws {
         let path = try path(arguments)
-        var data = Array(arguments.positional[1].utf8)
+        var data = ByteText.bytes(arguments.positional[1])
         if arguments.has("b") {
             guard let decoded = Base64.decode(arguments.positional[1]) else {
                 throw ShellError("the data is not base64")

@@ -158,6 +158,7 @@ package actor ShellSession {
 
     /// Runs a line as the user typed it.
     package func execute(line: String) async -> Outcome {
+        if ShellLine.saysNothing(line) { return .status(ExitCode.success) }
         let words: [String]
         do {
             words = try ShellLine.split(line)
@@ -165,12 +166,11 @@ package actor ShellSession {
             console.errorLine("the quotation mark \(error.mark) is not closed")
             return .status(ExitCode.failed)
         }
-        guard !words.isEmpty else { return .status(ExitCode.success) }
         remember(line)
         return await execute(words)
     }
 
-    /// Runs a command that is divided into words.
+    /// Runs a command that is divided into words, which are ``ByteText``.
     package func execute(_ words: [String]) async -> Outcome {
         guard let name = words.first else { return .status(ExitCode.success) }
         guard let command = ShellCommand.find(name) else {
@@ -181,7 +181,7 @@ package actor ShellSession {
         }
         do {
             let arguments = try command.parse(words.dropFirst())
-            if name == "quit" {
+            if name == "quit" || name == "exit" {
                 await close()
                 return .quit
             }

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 extension LineEditor {
     /// What stands before the line, with its width in columns (escape sequences take none).
     package struct Prompt: Equatable, Sendable {
@@ -39,6 +41,6 @@ extension LineEditor {
             total += widths[end]
             end += 1
         }
-        return (String(characters[start..<end]), before)
+        return (String(characters[start..<end]).visible(), before)
     }
 }

@@ -1,32 +1,16 @@
 import ConclaveSystem
 
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
-
 /// Writes to a descriptor of the process, unbuffered: a line is there when it has been written.
 package struct DescriptorSink: Console.Sink {
     private let descriptor: FileDescriptor
 
     package init(_ descriptor: FileDescriptor) { self.descriptor = descriptor }
 
-    package func write(_ text: String) { write(Array(text.utf8)) }
+    package func write(_ text: String) throws(SystemError) { try descriptor.writeAll(text.utf8) }
 
-    package func write(_ bytes: [UInt8]) {
-        do {
-            try descriptor.writeAll(bytes)
-        } catch {
-            // The reader of a pipe has gone (`conclave … | head`): end as programs do that do not ignore the signal.
-            // Nothing can be told about other failures, for this is the way to tell them.
-            guard error.errno == .brokenPipe, descriptor == .standardOutput else { return }
-            signal(SIGPIPE, SIG_DFL)
-            raise(SIGPIPE)
-        }
-    }
+    package func write(_ bytes: [UInt8]) throws(SystemError) { try descriptor.writeAll(bytes) }
+
+    package func check() throws(SystemError) { try descriptor.checkWrites() }
 }
 
 extension Console {
@@ -40,6 +24,7 @@ extension Console {
         let width = TerminalMode.windowSize(of: output)?.columns ?? TerminalMode.windowSize(of: errors)?.columns
         return Console(
             output: DescriptorSink(output), errors: DescriptorSink(errors), isTerminal: output.isTerminal,
-            errorsAreTerminal: errors.isTerminal, colours: wantsColours, width: width ?? 100)
+            errorsAreTerminal: errors.isTerminal, colours: wantsColours, width: width ?? 100,
+            readerLeft: { Signals.end(by: .brokenPipe) })
     }
 }

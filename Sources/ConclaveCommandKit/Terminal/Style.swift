@@ -1,8 +1,29 @@
+import ConclaveCore
+
 /// Emphasis and colours, or none.
 package struct Style: Equatable, Sendable {
     package let isOn: Bool
+    private let opening: String
 
-    package init(isOn: Bool) { self.isOn = isOn }
+    /// A number that nobody else knows tells the own sequences from those in the text of others.
+    private static let sealedOpening = "\u{1B}[\(UInt64.random(in: .min ... .max)):"
+
+    /// - Parameter isSealed: whether its texts pass ``unsealed(_:keepsLines:)`` before they are written.
+    package init(isOn: Bool, isSealed: Bool = false) {
+        self.isOn = isOn
+        opening = isSealed ? Self.sealedOpening : "\u{1B}["
+    }
+
+    /// A text for a terminal: with the sequences of sealed styles, and without any other control characters.
+    static func unsealed(_ text: String, keepsLines: Bool = true) -> String {
+        let seal = Array(sealedOpening.utf8.dropFirst())
+        let pieces = text.utf8.split(separator: 0x1B, omittingEmptySubsequences: false)
+        return pieces.enumerated().map { index, piece in
+            let isOwn = index > 0 && piece.starts(with: seal)
+            let rest = String(decoding: piece.dropFirst(isOwn ? seal.count : 0), as: UTF8.self)
+            return (index == 0 ? "" : isOwn ? "\u{1B}[" : "^[") + rest.visible(keepsLines: keepsLines)
+        }.joined()
+    }
 
     package static let plain = Style(isOn: false)
 
@@ -16,6 +37,6 @@ package struct Style: Equatable, Sendable {
     package func cyan(_ text: String) -> String { wrap(text, "36") }
 
     private func wrap(_ text: String, _ code: String) -> String {
-        isOn && !text.isEmpty ? "\u{1B}[\(code)m\(text)\u{1B}[0m" : text
+        isOn && !text.isEmpty ? "\(opening)\(code)m\(text)\(opening)0m" : text
     }
 }

@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// The client of a command that serves until it is ended: it outlives outages, and tells of them on the error output.
 struct ServiceClient: ClientInstruments {
-    static let quiet = OptionSpecification("--quiet", short: "-q", help: "report only what goes wrong")
+    static let quiet = OptionSpecification("--quiet", help: "report only what goes wrong")
 
     private let arguments: Arguments
     private let context: ToolContext
@@ -38,12 +38,12 @@ struct ServiceClient: ClientInstruments {
         case .granted: say("is on duty")
         case .lost: warn("has lost its duty: \(event.reason ?? ""); going on when a server is there")
         case .skipped: warn("due times were skipped: \(event.reason ?? "")")
-        case .failed: warn(event.reason ?? "")
+        case .failed, .differs: warn(event.reason ?? "")
         default: break
         }
     }
 
-    private func warn(_ text: String) {
+    func warn(_ text: String) {
         context.console.errorLine("\(Tool.name): " + context.console.errorStyle.red(text))
     }
 }

@@ -1,12 +1,23 @@
 extension Tool {
-    /// Every command, in the order in which the help lists them.
-    package static let commands: [any ToolCommand.Type] = [
-        DemoTool.self, ServerTool.self, QuorumTool.self, ShellTool.self, LockTool.self, SemaphoreTool.self,
-        RevokeTool.self, ElectTool.self, ScheduleTool.self, OnceTool.self, AgreeTool.self, ConfigTool.self, IDTool.self,
-        CounterTool.self, ServicesTool.self,
-        QueueTool.self, BarrierTool.self, MembersTool.self, ProgressTool.self, CommandsTool.self,
-        InspectTool.self, TopTool.self, LogTool.self, SnapshotTool.self, LimitsTool.self, KeysTool.self,
-        CompletionTool.self,
-        CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self, MirrorTool.self,
+    /// Every command, as the help lists them.
+    static let groups: [(title: String, commands: [any ToolCommand.Type])] = [
+        ("Start servers", [DemoTool.self, ServerTool.self, QuorumTool.self]),
+        (
+            "Run a command in turn with others",
+            [LockTool.self, SemaphoreTool.self, RevokeTool.self, ElectTool.self, ScheduleTool.self, OnceTool.self]
+        ),
+        ("Share data", [ShellTool.self, ConfigTool.self, IDTool.self, CounterTool.self, QueueTool.self]),
+        (
+            "Work together",
+            [
+                AgreeTool.self, BarrierTool.self, ServicesTool.self, MembersTool.self, ProgressTool.self,
+                CommandsTool.self,
+            ]
+        ),
+        ("Look inside", [InspectTool.self, TopTool.self, LogTool.self, SnapshotTool.self]),
+        ("Protect data", [CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self, MirrorTool.self]),
+        ("Look things up", [LimitsTool.self, KeysTool.self, CompletionTool.self]),
     ]
+
+    package static var commands: [any ToolCommand.Type] { groups.flatMap { $0.commands } }
 }

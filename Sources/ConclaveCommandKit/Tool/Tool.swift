@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveSystem
 
 /// The tool: finds the command, runs it and turns what it throws into a sentence and an exit status.
 package struct Tool: Sendable {
@@ -6,31 +7,56 @@ package struct Tool: Sendable {
     package static let version = Release.version
     private static let about = "Conclave: coordination for Swift, compatible with Apache ZooKeeper."
 
-    private let commands: [any ToolCommand.Type]
     private let context: ToolContext
 
-    package init(commands: [any ToolCommand.Type] = Tool.commands, context: ToolContext) {
-        self.commands = commands
-        self.context = context
-    }
+    package init(context: ToolContext) { self.context = context }
 
     /// Runs the command that the words ask for.
-    /// - Parameter words: the command line without the name of the program.
+    /// - Parameter words: the command line without the name of the program, as ``ByteText``.
     package func run(_ words: [String]) async -> Int32 {
+        let (name, status) = await dispatch(words)
+        if context.console.isComplete() { return status }
+        guard let errno = context.console.failure.value else {
+            return status == ExitCode.success ? ExitCode.failed : status
+        }
+        if errno == .brokenPipe { return interruptedStatus ?? ExitCode.signal(Signal.brokenPipe.rawValue) }
+        complain(name, Console.sentence(errno))
+        return interruptedStatus ?? ExitCode.failed
+    }
+
+    private func dispatch(_ words: [String]) async -> (name: String?, status: Int32) {
+        let words = words.first == "--" ? Array(words.dropFirst()) : words
         guard let first = words.first else {
-            context.console.errors.write(overview(context.console.errorStyle))
-            return ExitCode.usage
+            context.console.errorLine(String(overview(context.console.errorStyle).dropLast()))
+            return (nil, ExitCode.usage)
         }
         switch first {
         case "--version", "version":
             context.console.line("\(Self.name) \(Self.version)")
-            return ExitCode.success
+            return (nil, ExitCode.success)
         case "--help", "-h", "help":
-            return help(words.dropFirst().first)
+            return (nil, help(words.dropFirst().first))
         default: break
         }
-        guard let command = find(first) else { return unknown(first) }
-        return await run(command, Array(words.dropFirst()))
+        guard let place = placeOfCommand(in: words), let command = find(words[place]) else {
+            return (nil, unknown(first))
+        }
+        return (words[place], await run(command, Array(words[..<place] + words[(place + 1)...])))
+    }
+
+    /// The first name of a command before which there are only its own options: `conclave -s HOST config get /a`.
+    private func placeOfCommand(in words: [String]) -> Int? {
+        guard ArgumentParser.isOption(words[0]) else { return 0 }
+        var withMistake: Int?
+        for (place, word) in words.prefix(while: { $0 != "--" }).enumerated() {
+            guard let command = find(word) else { continue }
+            do {
+                if try ArgumentParser(command.specification).takes(leading: Array(words[..<place])) { return place }
+            } catch {
+                withMistake = withMistake ?? place
+            }
+        }
+        return withMistake
     }
 
     private func run(_ command: any ToolCommand.Type, _ words: [String]) async -> Int32 {
@@ -41,9 +67,14 @@ package struct Tool: Sendable {
                 context.console.write(text(command.specification))
                 return ExitCode.success
             }
+            for what in arguments.garbled(for: command.specification) {
+                context.console.errorLine(
+                    "\(Self.name) \(name): \(what) is not UTF-8; U+FFFD stands for the other bytes")
+            }
             let context = context
             let task = Task { try await command.run(arguments, context) }
             context.interrupts.cancelling { task.cancel() }
+            context.console.failure.observe { task.cancel() }
             let status = try await task.value
             return interruptedStatus ?? status
         } catch let error as UsageError {
@@ -53,7 +84,8 @@ package struct Tool: Sendable {
         } catch {
             if let status = interruptedStatus { return status }
             let failure = Self.failure(error)
-            complain(name, failure.message)
+            // What follows from a failed output is not told beside it.
+            if context.console.failure.value == nil { complain(name, failure.message) }
             return failure.status
         }
     }
@@ -80,18 +112,24 @@ package struct Tool: Sendable {
         }
     }
 
-    private func complain(_ name: String, _ message: String) {
-        context.console.errorLine("\(Self.name) \(name): " + context.console.errorStyle.red(message))
+    private func complain(_ name: String?, _ message: String) {
+        let who = name.map { "\(Self.name) \($0)" } ?? Self.name
+        context.console.errorLine("\(who): " + context.console.errorStyle.red(ByteText.readable(message)))
     }
 
     private func find(_ name: String) -> (any ToolCommand.Type)? {
-        commands.first { $0.specification.name == name }
+        Self.commands.first { $0.specification.name == name }
     }
 
     private func unknown(_ name: String) -> Int32 {
-        let names = commands.map { $0.specification }.filter { !$0.isHidden }.map(\.name)
-        let hint = NearestName.suggestion(for: name, among: names).map { "; did you mean \($0)?" } ?? ""
-        context.console.errorLine("\(Self.name): unknown command \(name)\(hint)")
+        let names = Self.commands.map { $0.specification }.filter { !$0.isHidden }.map(\.name)
+        let meant =
+            ShellCommand.find(name).map { "shell " + $0.name } ?? NearestName.suggestion(for: name, among: names)
+        let problem =
+            ArgumentParser.isOption(name)
+            ? "no command follows the options"
+            : "unknown command \(name)" + (meant.map { "; did you mean \($0)?" } ?? "")
+        context.console.errorLine("\(Self.name): " + ByteText.readable(problem))
         context.console.errorLine("'\(Self.name) --help' lists the commands.")
         return ExitCode.usage
     }
@@ -108,7 +146,8 @@ package struct Tool: Sendable {
 
     private func overview(_ style: Style) -> String {
         HelpText.overview(
-            commands.map { $0.specification }, tool: Self.name, about: Self.about, style: style,
+            Self.groups.map { ($0.title, $0.commands.map { $0.specification }) }, tool: Self.name, about: Self.about,
+            style: style,
             width: context.console.width)
     }
 

@@ -27,6 +27,13 @@ package struct ToolContext: Sendable {
         self.interrupts = interrupts
         self.executable = executable
     }
+
+    /// The same for a command that is run with other variables, and perhaps hears of signals through somebody else.
+    func with(environment: [String: String], interrupts: Interrupts? = nil) -> ToolContext {
+        ToolContext(
+            console: console, environment: environment, interrupts: interrupts ?? self.interrupts,
+            executable: executable)
+    }
 }
 
 /// The exit statuses of the tool. Where it runs a command for the user, that command's status passes through.
@@ -39,6 +46,9 @@ package enum ExitCode {
     package static let holdLost: Int32 = 5
     package static let revoked: Int32 = 6
     package static let aborted: Int32 = 7
+    package static let overdue: Int32 = 8
+    package static let unattended: Int32 = 9
+    package static let lastRunFailed: Int32 = 10
     package static let notExecutable: Int32 = 126
     package static let commandNotFound: Int32 = 127
 
@@ -54,6 +64,10 @@ package enum ExitCode {
         ("\(holdLost)", "the lock, lease or leadership was lost; COMMAND was stopped"),
         ("\(revoked)", "somebody asked for the lock or lease; COMMAND was stopped"),
         ("\(aborted)", "the proposed change was aborted"),
+        (
+            "\(overdue), \(unattended), \(lastRunFailed)",
+            "a schedule is overdue, has nobody on duty, or its last run has failed"
+        ),
         ("\(notExecutable)", "COMMAND cannot be run"), ("\(commandNotFound)", "COMMAND was not found"),
         ("\(signal(0)) + N", "ended by signal N: 130 by Ctrl-C, 143 by SIGTERM"),
         ("any other", "the status of COMMAND"),

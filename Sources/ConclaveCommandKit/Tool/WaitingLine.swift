@@ -59,7 +59,7 @@ package struct WaitingLine: Sendable {
             let line = await Self.sentence(path, text) + " " + Self.time(since: start)
             try Task.checkCancellation()
             isShown.fire(())
-            console.errors.write("\r\u{1B}[K" + console.errorStyle.dim(line))
+            console.statusLine(console.errorStyle.dim(line))
             try await Task.sleep(for: Self.interval)
         }
     }
@@ -81,7 +81,7 @@ package struct WaitingLine: Sendable {
         line.cancel()
         // Whatever ended the line, it does not matter to anybody.
         _ = await line.result
-        if isShown.value != nil { console.errors.write("\r\u{1B}[K") }
+        if isShown.value != nil { console.statusLine("") }
     }
 
     private static func time(since start: ContinuousClock.Instant) -> String {

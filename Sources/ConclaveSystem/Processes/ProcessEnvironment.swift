@@ -47,8 +47,9 @@ package enum ProcessEnvironment {
         return rawArguments.suffix(words.count)
     }
 
-    /// On Linux, Swift's runtime finds no arguments without `/proc`.
-    private static var rawArguments: [[UInt8]] {
+    /// The command line byte by byte.
+    package static var rawArguments: [[UInt8]] {
+        // On Linux, Swift's runtime finds no arguments without `/proc`.
         list(CommandLine.argc > 0 ? CommandLine.unsafeArgv : conclave_arguments())
     }
 

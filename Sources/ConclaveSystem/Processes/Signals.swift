@@ -23,6 +23,7 @@ package struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let stop = Signal(rawValue: SIGSTOP)
     package static let resume = Signal(rawValue: SIGCONT)
     package static let brokenPipe = Signal(rawValue: SIGPIPE)
+    package static let fileTooLarge = Signal(rawValue: SIGXFSZ)
     package static let user1 = Signal(rawValue: SIGUSR1)
     package static let user2 = Signal(rawValue: SIGUSR2)
     package static let windowChanged = Signal(rawValue: SIGWINCH)

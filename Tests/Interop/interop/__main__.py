@@ -19,7 +19,7 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
            "slow_disk", "full_disk", "healing",
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
-           "gathering", "duties", "configuration", "names", "wide", "admin", "console", "backups",
+           "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.

@@ -194,6 +194,27 @@ def above_locks(tools):
         expect_equal(numbers, sorted(set(numbers)), "ids above a lock")
 
 
+def schedule(tools, folder):
+    old, new = tools
+    log = os.path.join(folder, "runs")
+    open(log, "w").close()
+    job = ["--missed", "catch-up", "--", "sh", "-c", 'echo "$CONCLAVE_DUE $CONCLAVE_MANUAL" >>"$0"', log]
+    for tool in (new, old, new):
+        scheduler = tool.start("schedule", "@every 1s", "/schedule", "-q", *job)
+        count = len(lines_of(log))
+        wait_until(lambda count=count: len(lines_of(log)) > count, f"a run of the {tool.name} tool")
+        if tool is new:
+            manual = sum(line.endswith(" 1") for line in lines_of(log))
+            new.run("schedule", "run", "/schedule")
+            wait_until(lambda manual=manual: sum(line.endswith(" 1") for line in lines_of(log)) > manual, "a manual run")
+        expect(json.loads(old.run("inspect", "/schedule", "--json")[0])["schedule"]["runs"], "the earlier tool reads the state")
+        scheduler.terminate()
+        scheduler.wait(timeout=60)
+    dues = [line.split()[0] for line in lines_of(log) if not line.endswith(" 1")]
+    expect_equal(dues, sorted(set(dues)), "every due time at most once, in order")
+    expect_equal(len(lines_of(log)) - len(dues), 2, "manual runs")
+
+
 def check_earlier():
     program = earlier_tool()
     with harness.Ours(properties={"znode.container.checkIntervalMs": "100"}) as server:
@@ -204,6 +225,7 @@ def check_earlier():
         identifiers(tools)
         counters(tools)
         configurations(tools, folder)
+        schedule(tools, folder)
         above_locks(tools)
 
 

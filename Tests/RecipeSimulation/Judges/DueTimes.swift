@@ -9,32 +9,76 @@ struct DueTimes: RecipeJudge {
     static let name = "schedule: no due time twice, none left out"
 
     private static let interval = ScheduleSetting.intervalMilliseconds
+    private static let lateAttempt = "too late for another attempt"
+
+    /// The records of a schedule, from all writes of its nodes.
+    private struct Ledger {
+        /// Each as it was written last, with the transaction that wrote it first.
+        private(set) var records: [(record: Schedule.Record, claim: Zxid)] = []
+        private(set) var start: Int64?
+        private(set) var control = ScheduleControl()
+        private var lastWrite = Zxid.zero
+        private var wasPaused = false
+
+        /// - Returns: what is wrong with a write.
+        mutating func take(_ value: [UInt8], at path: String, _ zxid: Zxid, _ place: Scenario.Place) -> String? {
+            if path == place.runOutput, value != Array("\(FencingToken(lastWrite))".utf8) {
+                return "\(zxid) is a guarded write of a run that was over"
+            }
+            if path == Schedule.controlPath(place.path) {
+                guard let new = try? ScheduleControl(configurationBytes: value) else {
+                    return "\(zxid) wrote no orders"
+                }
+                let isKnown = records.contains { $0.record.request == control.requests }
+                if control.requested != nil, new.requested == nil, !isKnown { return "\(zxid) has dropped a request" }
+                (control, wasPaused) = (new, wasPaused || new.pausedSince != nil)
+            }
+            guard path == Schedule.statePath(place.path) else { return nil }
+            guard let state = try? ScheduleState(configurationBytes: value) else { return "\(zxid) wrote no state" }
+            (start, lastWrite) = (start ?? state.done, zxid)
+            var new = state.runs[...]
+            if let last = records.last?.record {
+                new = new.drop {
+                    ($0.firstDueMilliseconds, $0.attempt) != (last.firstDueMilliseconds, last.attempt)
+                        || $0.request != last.request
+                }
+                let mayChange = last.outcome == .running || last.reason == "paused"
+                guard let same = new.popFirst(), mayChange || same == last || same.reason == lateAttempt else {
+                    return "\(zxid) has lost or changed the run for \(last.dueMilliseconds)"
+                }
+                records[records.count - 1].record = same
+            }
+            for record in new {
+                if let wrong = objection(to: record) { return "\(zxid) \(wrong)" }
+                records.append((record, zxid))
+            }
+            return nil
+        }
+
+        private func objection(to record: Schedule.Record) -> String? {
+            if record.reason == "paused", !wasPaused { return "skipped times for a pause that nobody made" }
+            guard let request = record.request else {
+                let isForced = record.attempt > 1 && control.requested != nil
+                return record.outcome == .running && control.pausedSince != nil && !isForced
+                    ? "began a run in a pause" : nil
+            }
+            guard record.attempt <= 1 else { return nil }
+            let isAsked = control.requested != nil && request == control.requests
+            return isAsked && !records.contains { $0.record.request == request }
+                ? nil : "began a run that nobody asked for"
+        }
+    }
 
     static func check(_ run: RecipeCase) -> String? {
         for place in run.scenario.places where place.family == .schedule {
             let jobs = run.journals.flatMap(\.journal.runs).filter { $0.path == place.path }
-            // Each as it was written last, with the transaction that wrote it first.
-            var records: [(record: Schedule.Record, claim: Zxid)] = []
-            var (start, lastWrite): (Int64?, Zxid) = (nil, .zero)
+            var ledger = Ledger()
             for write in run.history.writes where !write.value.isEmpty {
-                if write.path == place.runOutput, write.value != Array("\(FencingToken(lastWrite))".utf8) {
-                    return "\(write.zxid) is a guarded write of a run that was over"
-                }
-                guard write.path == Schedule.statePath(place.path) else { continue }
-                guard let state = try? ScheduleState(configurationBytes: write.value) else {
-                    return "\(write.zxid) wrote no state"
-                }
-                (start, lastWrite) = (start ?? state.done, write.zxid)
-                var new = state.runs[...]
-                if let last = records.last?.record {
-                    new = new.drop { $0.dueMilliseconds != last.dueMilliseconds || $0.attempt != last.attempt }
-                    guard let same = new.popFirst(), last.outcome == .running || same == last else {
-                        return "\(write.zxid) has lost or changed the run for \(last.dueMilliseconds)"
-                    }
-                    records[records.count - 1].record = same
-                }
-                records += new.map { ($0, write.zxid) }
+                if let wrong = ledger.take(write.value, at: write.path, write.zxid, place) { return wrong }
             }
+            let (records, start) = (ledger.records, ledger.start)
+            let calls = run.journals.map(\.journal.runRequests).reduce(0, +)
+            if ledger.control.requests > calls { return "\(calls) calls asked for \(ledger.control.requests) runs" }
             let setting = ScheduleSetting(place)
             let clocksJumped = run.faults[.wallForward] + run.faults[.wallBackward] > 0
             if let wrong = fences(jobs, records) ?? order(records.map(\.record), from: start ?? 0, setting) {
@@ -63,22 +107,26 @@ struct DueTimes: RecipeJudge {
     }
 
     private static func order(_ records: [Schedule.Record], from start: Int64, _ setting: ScheduleSetting) -> String? {
-        var last: Schedule.Record?
+        var (last, done): (Schedule.Record?, Int64) = (nil, start)
         for record in records {
             defer { last = record }
-            if let last, last.outcome == .interrupted, last.attempt < setting.attempts {
+            if let last, last.outcome == .interrupted, last.attempt < setting.attempts,
+                last.reason != lateAttempt || setting.missed == .join
+            {
                 guard record.dueMilliseconds == last.dueMilliseconds, record.attempt == last.attempt + 1 else {
                     return "the interrupted run for \(last.dueMilliseconds) was not repeated"
                 }
                 continue
             }
-            let expected = ((last?.dueMilliseconds ?? start) / interval + 1) * interval
+            if record.isManual { continue }
+            let expected = (done / interval + 1) * interval
+            done = record.dueMilliseconds
             guard record.firstDueMilliseconds == expected, last?.outcome != .running else {
                 return
                     "\(record.firstDueMilliseconds) came where \(expected) was due, after a run that is \(last?.outcome.rawValue ?? "none")"
             }
             let isJoined = record.outcome != .skipped && record.dueMilliseconds != expected
-            if setting.missed == .join ? record.outcome == .skipped : isJoined {
+            if setting.missed == .join ? record.outcome == .skipped && record.reason != "paused" : isJoined {
                 return "\(expected) got no run as agreed"
             }
         }
@@ -90,7 +138,7 @@ struct DueTimes: RecipeJudge {
             return "the run for \(early.dueMilliseconds) began early"
         }
         guard case .catchUp(let limit) = setting.missed else { return nil }
-        for (skipped, next) in zip(records, records.dropFirst()) where skipped.outcome == .skipped {
+        for (skipped, next) in zip(records, records.dropFirst()) where skipped.reason == "too late" {
             guard let now = next.startedMilliseconds, now - skipped.dueMilliseconds <= limit.wholeMilliseconds else {
                 continue
             }

@@ -78,9 +78,27 @@ extension Play {
             // Whatever fails is asked again.
             if let now = try? await client.setData(at: Self.beatPath, to: []).mtime {
                 target = min(target, now)
-                if let next = try? await schedule.status()?.nextMilliseconds, next > target { return }
+                let status = try? await schedule.status()
+                // Its operator may have died.
+                if status?.pausedMilliseconds != nil { try? await schedule.resume() }
+                if let status, status.nextMilliseconds ?? 0 > target, !status.isRunRequested { return }
             }
             for _ in 0..<5 { await program.rest() }
+        }
+    }
+
+    /// Now and then an operator pauses the schedule for a while, or asks for a run.
+    func operateSchedule(_ place: Scenario.Place) async {
+        await dismiss(at: Schedule.schedulersPath(place.path))
+        guard program.chance({ $0.below(3_000) < scenario.restMilliseconds }) else { return }
+        // What fails has happened or not; the judge reads which.
+        if program.chance({ $0.chance(perMille: 500) }) {
+            program.journal.runRequests += 1
+            try? await Schedule.runNow(sessions, at: place.path)
+        } else {
+            try? await Schedule.pause(sessions, at: place.path)
+            await program.pause(program.chance { $0.magnitude(1...1_000) })
+            try? await Schedule.resume(sessions, at: place.path)
         }
     }
 

@@ -136,7 +136,7 @@ struct Play: Sendable {
         case .commands: await order(place)
         case .services: await meddle(place)
         case .partition: await depose(place)
-        case .schedule: await dismiss(at: Schedule.schedulersPath(place.path))
+        case .schedule: await operateSchedule(place)
         case .agreement: await propose(place)
         case .once: await OnceWorkload(play: self, place: place).run()
         }

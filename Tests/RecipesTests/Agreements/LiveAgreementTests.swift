@@ -58,6 +58,78 @@ struct LiveAgreementTests {
         }
     }
 
+    @Test("A step that is stuck is named to later changes, and an operator can free its participant")
+    func stuck() async throws {
+        try await Live.run { live in
+            let party = Party { if $0 == "commit bad" { throw InvalidQueueItem("never") } }
+            party.serve(as: "a", try await live.connect(), live.path, concurrency: 1)
+            let side = Agreement<String>(try await live.connect(), at: live.path)
+            #expect(try await side.propose("bad", id: "1", to: ["a"], timeout: Self.long) == .committed)
+            let reason = "a did not answer within 20 ms; a has not finished the commit of 1"
+            #expect(
+                try await side.propose("x", id: "2", to: ["a"], timeout: .milliseconds(20)) == .aborted(reason: reason))
+            await #expect(throws: ZooKeeperError(.notEmpty, path: live.path + "/changes/1")) {
+                try await side.forget("1")
+            }
+            try await side.forget(participant: "a", in: "1")
+            #expect(try await side.propose("x", id: "3", to: ["a"], timeout: Self.long) == .committed)
+            #expect(try await side.status(of: "1")?.decision == .committed)
+        }
+    }
+
+    @Test("A change that is forgotten while it waits for its turn is not carried out")
+    func forgottenWhileWaiting() async throws {
+        try await Live.run { live in
+            let side = Agreement<String>(try await live.connect(), at: live.path)
+            let first = Party { if $0.hasPrefix("commit") { try await OneShot<Void>().wait() } }
+                .serve(as: "a", try await live.connect(), live.path)
+            for id in ["1", "2", "3"] { _ = try await side.propose(id, id: id, to: ["a"], timeout: Self.long) }
+            first.cancel()
+            _ = await first.result
+            let party = Party { if $0 == "commit 1" { try await side.forget(participant: "a", in: "2") } }
+            party.serve(as: "a", try await live.connect(), live.path, concurrency: 1)
+            try await side.waitUntilCarriedOut("3")
+            #expect(party.steps.value == ["commit 1", "commit 3"])
+        }
+    }
+
+    @Test("A change to a mistyped name is forgotten, and its id is free; one that is open is not")
+    func forget() async throws {
+        try await Live.run { live in
+            let side = Agreement<String>(try await live.connect(), at: live.path)
+            let proposal = Task { try await side.propose("x", id: "1", to: ["typo"], timeout: Self.long) }
+            while try await side.status(of: "1") == nil { await Task.yield() }
+            await #expect(throws: ZooKeeperError(.notEmpty, path: live.path + "/changes/1")) {
+                try await side.forget("1")
+            }
+            try await side.forget(participant: "typo")
+            #expect(try await proposal.value == .aborted(reason: "typo was forgotten"))
+            #expect(try await side.unfinished() == [])
+            try await side.forget("1")
+            Party().serve(as: "a", try await live.connect(), live.path)
+            #expect(try await side.propose("x", id: "1", to: ["a"], timeout: Self.long) == .committed)
+        }
+    }
+
+    @Test("A step ends at its time limit; an abort that has nothing to undo keeps nobody waiting")
+    func timeLimit() async throws {
+        try await Live.run { live in
+            let hung = OneShot<Void>()
+            let party = Party {
+                if $0 == "abort" { throw InvalidQueueItem("never") }
+                if hung.fire(()) { try await OneShot<Void>().wait() }
+            }
+            let side = Agreement<String>(try await live.connect(), at: live.path)
+            Task {
+                try await side.participate(as: "a", party, identity: "host-7", timeLimit: .seconds(1), concurrency: 1)
+            }
+            let first = try await side.propose("x", id: "1", to: ["a"], timeout: Self.long)
+            #expect(first == .aborted(reason: "a cannot commit: exceeded its time limit of 1 s"))
+            try await side.waitUntilCarriedOut("1")
+            #expect(try await side.processes(of: "a").map(\.identity) == ["host-7"])
+        }
+    }
+
     @Test("One refuses: the others' step is cancelled and all abort", arguments: ["can", "prepare"])
     func refusal(_ step: String) async throws {
         try await Live.run { live in

@@ -67,6 +67,34 @@ struct ScheduleStateTests {
         #expect(runs == [100...100, 100...100, nil, 200...200, nil])
     }
 
+    @Test("No attempt begins later than a run may")
+    mutating func lateAttempt() throws {
+        let rules = try Self.rules(.skip(after: .milliseconds(10)), attempts: 5)
+        let runs = [100, 110, 111, 105].map { run(at: $0, rules, .interrupted) }
+        #expect(runs == [100...100, 100...100, nil, nil] && state.runs.last?.reason == "too late for another attempt")
+    }
+
+    @Test(
+        "Waking is no lateness, but coming late is",
+        arguments: [Schedule.Missed.skip(after: .zero), .catchUp(within: .zero)])
+    mutating func lateZero(_ missed: Schedule.Missed) throws {
+        let rules = try Self.rules(missed, every: 10_000)
+        #expect(state.advance(to: 10_007, rules) == nil)
+        #expect(state.advance(to: 21_001, rules, hasWaited: true) == nil)
+        #expect(state.advance(to: 30_007, rules, hasWaited: true)?.dueMilliseconds == 30_000)
+    }
+
+    @Test(
+        "Times that were missed under the former timetable are still owed, and none of the new one",
+        arguments: [true, false])
+    mutating func overdueAtChange(isReadable: Bool) throws {
+        let old = try Self.rules(every: 1_000)
+        var new = try Self.rules(.catchUp(), every: 300)
+        new.former = isReadable ? old.timetable : nil
+        let runs = [run(at: 60, old)] + [2_500, 2_600, 2_650, 2_700].map { run(at: $0, new) }
+        #expect(runs == [nil, 1_000...1_000, isReadable ? 2_000...2_000 : nil, nil, 2_700...2_700])
+    }
+
     @Test("A new timetable begins when it comes, and ten runs are kept")
     mutating func newTimetable() throws {
         let (old, new) = (try Self.rules(every: 10_000), try Self.rules(.catchUp()))

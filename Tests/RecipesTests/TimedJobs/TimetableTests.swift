@@ -87,12 +87,29 @@ struct TimetableTests {
             ("*/90 * * * *", "UTC", "step of the minute"), ("0 0 30 2 *", "UTC", "no such day"),
             ("0 0 0 1 * mon", "UTC", "either the day or the weekday"), ("@reboot", "UTC", "short forms"),
             ("1, * * * *", "UTC", "minute"), ("@daily", "Europe/Berlim", "is not known"),
-            ("@daily", "UTC+2", "is not known"),
+            ("@daily", "UTC+2", "is not known"), ("0 3 * * * Europe/Berlim", "UTC", "time zone \"Europe/Berlim\""),
+            ("CRON_TZ=Asia/Tokyo @daily", "Europe/Berlin", "another time zone"), ("0 0 3 * * mno", "UTC", "weekday"),
+            ("TZ=UTC @daily Asia/Tokyo", "UTC", "two time zones"), ("0 0 3 * * ? 2030", "UTC", "7 fields"),
+            ("@every 5s UTC", "UTC", "no time zone"), ("@every week", "UTC", "looks like"), ("CRON_TZ=", "UTC", "0 of"),
             ("@daily", "../zoneinfo/UTC", "not the name"),
         ])
     func refusals(_ expression: String, _ zone: String, _ reason: String) {
         let error = #expect(throws: ZooKeeperError.self) { try Timetable(expression, timeZone: zone) }
         #expect(error?.code == .badArguments && error?.message.contains(reason) == true)
+    }
+
+    @Test(
+        "Other spellings mean the same, and every description can be read back",
+        arguments: [
+            ("CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 0 3 * * *", "0 3 * * * CET-1CEST,M3.5.0,M10.5.0/3"),
+            ("TZ=\"Etc/UTC\"\t@daily", "0 0 * * *"), ("0 0 * January-March Monday,tues", "0 0 * 1-3 1,2 UTC"),
+            ("@EVERY 1m30s", "@every 90000ms"), ("0 0 3 * * mon/2", "0 0 3 * * 1,3,5,7 utc"),
+        ])
+    func spellings(_ one: String, _ other: String) throws {
+        let tables = try [one, other].map { try Timetable($0) }
+        let times = tables.map { $0.next(400, afterMilliseconds: 1_800_000_000_000) }
+        #expect(times[0].count == 400 && times[0] == times[1])
+        #expect(try tables.map { try Timetable($0.description) } == tables)
     }
 
     @Test("Intervals count from 1970, and no moment is too far out")

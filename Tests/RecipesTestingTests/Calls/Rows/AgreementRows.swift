@@ -46,6 +46,31 @@ func addAgreements(to table: Table) {
     ) { agreement, s in
         try await s.untilWorked { work in try await agreement.participate(as: s.name, Party(asked: work)) }
     }
+    agreement.row(
+        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain,
+        given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }, blocked: absent
+    ) { agreement, s in
+        try await s.untilWorked { work in
+            try await agreement.participate(as: s.name, Party(asked: work), identity: "me", timeLimit: .seconds(3_600))
+        }
+    }
+    let served: Arrangement = { s in
+        s.start { try await agreement(s).participate(as: s.name, Party()) }
+        try await eventually { try await !agreement(s).processes(of: s.name).isEmpty }
+    }
+    agreement.row("processes(of:)", .read, given: served) { try await check(!$0.processes(of: $1.name).isEmpty) }
+    let aborted: Arrangement = { s in
+        try await propose(s, s.freshName, s.name)
+        _ = try await agreement(s).abort(s.freshName)
+    }
+    agreement.row("forget(_:)", .write, given: aborted) {
+        try await $0.forget($1.freshName)
+        try await check(agreement($1.peer).status(of: $1.freshName) == nil)
+    }
+    agreement.row("forget(participant:in:)", .write, given: aborted) {
+        try await $0.forget(participant: $1.name)
+        try await check(agreement($1.peer).unfinished().isEmpty)
+    }
 
     table.add(Row(name: "AgreementParticipant.canCommit(_:)", exemption: "is an empty default that the user replaces"))
 }

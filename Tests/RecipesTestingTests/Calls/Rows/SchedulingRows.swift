@@ -109,6 +109,38 @@ private func addSchedules(to table: Table) {
     schedule.row("status(_:at:)", .read, given: running) {
         try await check(Schedule.status($1.client, at: $1.path) != nil)
     }
+    schedule.row("list(_:below:)", .read, given: running) {
+        try await check(Schedule.list($1.client, below: $1.path) == [$1.path])
+    }
+    let status: @Sendable (Stage) async throws -> Schedule.Status = { try await required(schedule($0.peer).status()) }
+    let paused: Arrangement = { s in
+        try await running(s)
+        try await schedule(s).pause()
+    }
+    let orders: [(name: String, given: Arrangement, isDone: @Sendable (Schedule.Status) -> Bool)] = [
+        ("runNow", running, { $0.isRunRequested }), ("pause", running, { $0.pausedMilliseconds != nil }),
+        ("resume", paused, { $0.pausedMilliseconds == nil }),
+    ]
+    for (name, given, isDone) in orders {
+        schedule.row(name + "()", .write, given: given) { it, s in
+            if name == "runNow" {
+                try await it.runNow()
+            } else if name == "pause" {
+                try await it.pause()
+            } else {
+                try await it.resume()
+            }
+            try await check(isDone(status(s)))
+        }
+        schedule.row(name + "(_:at:)", .write, given: given) { _, s in
+            switch name {
+            case "runNow": try await Schedule.runNow(s.client, at: s.path)
+            case "pause": try await Schedule.pause(s.client, at: s.path)
+            default: try await Schedule.resume(s.client, at: s.path)
+            }
+            try await check(isDone(status(s)))
+        }
+    }
 
     let run = table.handle("Schedule.Run") { s in
         let first = OneShot<Schedule.Run>()

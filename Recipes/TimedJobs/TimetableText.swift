@@ -1,0 +1,42 @@
+import ConclaveCore
+
+/// A timetable as people write it, taken apart: the zone may stand before the expression or behind it.
+///
+/// - Source: `CRON_TZ=` of cronie, and `TZ=` as Kubernetes' cron library takes it.
+struct TimetableText {
+    /// With one blank between its words.
+    let expression: String
+    let zone: String?
+
+    init(_ text: String) throws(TimetableProblem) {
+        var words = text.split(whereSeparator: \.isWhitespace)
+        var zones: [String] = []
+        if let first = words.first, let mark = ["CRON_TZ=", "TZ="].first(where: first.uppercased().hasPrefix) {
+            zones.append(words.removeFirst().dropFirst(mark.count).filter { $0 != "\"" && $0 != "'" })
+        }
+        if Self.endsWithZone(words) { zones.append(String(words.removeLast())) }
+        guard Set(zones).count <= 1 else { throw TimetableProblem("it names two time zones") }
+        expression = words.joined(separator: " ")
+        zone = zones.first
+    }
+
+    /// The time of `@every 90s`; `nil` for another kind of expression.
+    func interval() throws(TimetableProblem) -> Duration? {
+        let words = expression.lowercased().split(separator: " ")
+        guard words.first == "@every" else { return nil }
+        guard words.count == 2, let interval = WrittenDuration.parse(String(words[1])) else {
+            throw TimetableProblem("an interval looks like '@every 90s' or '@every 1h30m'")
+        }
+        return interval
+    }
+
+    private static func endsWithZone(_ words: [Substring]) -> Bool {
+        guard let last = words.last, last.first == "<" || last.first?.isLetter == true else { return false }
+        if words[0].hasPrefix("@") { return words.count == (words[0].lowercased() == "@every" ? 3 : 2) }
+        guard words.count == 6 else { return words.count == 7 }
+        // The sixth word may be a weekday, or a mistyped one.
+        guard (try? CronField(last.lowercased()[...], .weekday)) == nil else { return false }
+        return last.split(separator: "/").dropFirst().first?.first?.isLetter == true
+            || (try? Zone.named(String(last))) != nil
+    }
+}

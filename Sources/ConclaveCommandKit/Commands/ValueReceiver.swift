@@ -1,0 +1,55 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import Recipes
+
+/// Hands values of a configuration to a program in any language: writes a file, runs a command, or both.
+struct ValueReceiver: Sendable {
+    private let file: String?
+    private let command: StepCommand?
+    private let timeLimit: Duration?
+    private let context: ToolContext
+
+    /// `nil` if values are to be printed.
+    init?(_ arguments: Arguments, _ context: ToolContext) throws {
+        let grace = try arguments.duration(ConfigTool.grace) ?? LockTool.defaultGrace
+        file = arguments.text(ConfigTool.output)
+        command = arguments.command.map { StepCommand(words: $0, grace: grace, context: context) }
+        timeLimit = try arguments.positiveDuration(ConfigTool.timeLimit)
+        self.context = context
+        if command == nil, let idle = [ConfigTool.timeLimit, ConfigTool.grace].first(where: arguments.has) {
+            throw UsageError("\(idle.name) needs a COMMAND after --")
+        }
+        guard file != nil || command != nil else { return nil }
+        if arguments.has(ConfigTool.json) { throw UsageError("--json works only without --output and COMMAND") }
+        if file == "" || file == "-" { throw UsageError("--output needs the name of a file; leave it out to print") }
+        if let command { try ProgramPath.check(command.words, along: context.environment["PATH"]) }
+    }
+
+    /// - Returns: `false` if the command has failed.
+    /// - Throws: if the file cannot be written; it is unchanged then.
+    func take(_ revision: ConfigurationRevision<[UInt8]>, on client: ZooKeeperClient) async throws -> Bool {
+        if let file {
+            do {
+                try AtomicFile.write(revision.value, to: file)
+            } catch {
+                throw ToolFailure("cannot write \(file): \(error.errno == .invalid ? error.call : "\(error)")")
+            }
+        }
+        guard let command else { return true }
+        var environment = context.environment
+        environment["CONCLAVE_VERSION"] = "\(revision.version)"
+        ItemVariables.set("CONCLAVE_VALUE", to: revision.value, in: &environment)
+        let step = "applying version \(revision.version)"
+        do {
+            try await TimeLimit.run(timeLimit, on: client.runtime) {
+                try await command.run(step, environment: environment, input: revision.value)
+            }
+            return true
+        } catch {
+            try Task.checkCancellation()
+            context.console.errorLine("\(Tool.name) config: " + context.console.errorStyle.red("\(step): \(error)"))
+            return false
+        }
+    }
+}

@@ -1,0 +1,74 @@
+import ConclaveClient
+import ConclaveCore
+import Recipes
+
+/// Everything that `conclave inspect` finds out about a path.
+struct Inspection: Sendable {
+    private(set) var kind = PathKind.missing
+    /// Who holds and who waits at the path itself, or for the work of `conclave once`.
+    private(set) var queue: [Contender] = []
+    private(set) var schedule: Schedule.Status?
+    /// What is wrong with the nodes of a schedule.
+    private(set) var damage: ZooKeeperError?
+    private(set) var isDone = false
+    /// For each participant of an agreement: who serves, then who stands by.
+    private(set) var participants: [(name: String, processes: [Contender])] = []
+
+    init(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
+        guard let facts = try await Self.facts(path, client) else { return }
+        kind = PathKind(facts)
+        queue = try await Contenders(client, at: path).list(limit: limit)
+        if queue.isEmpty, facts.children.contains("leases") {
+            queue = try await DistributedSemaphore(client, at: path, limit: 1).contenders(limit: limit)
+        }
+        if queue.isEmpty { queue = try await DistributedLock(client, at: path, order: .firstCome).contenders() }
+        if let node = queue.first?.path, kind.name != "semaphore" {
+            kind = PathKind(
+                name: node.dropFirst(path.count).contains("-latch-") ? "election" : "lock", text: PathKind.free)
+        }
+        if facts.children.contains("state") { try await readSchedule(facts, client) }
+        if kind.name == "agreement" { try await readParticipants(path, client, limit: limit) }
+        guard queue.isEmpty, schedule == nil else { return }
+        // A node of that name may be somebody else's.
+        let once = Once(client, at: path)
+        queue = (try? await once.runners.list(limit: limit)) ?? []
+        isDone = (try? await once.isDone()) ?? false
+    }
+
+    private static func facts(_ path: String, _ client: ZooKeeperClient) async throws -> PathKind.Facts? {
+        do {
+            let node = try await client.data(at: path)
+            let names = try await client.children(of: path).names.filter { $0 != RecipeMarks.pinName }
+            // They may have gone, or be closed to this client.
+            let sample = names.isEmpty ? nil : try? await client.data(at: NodePath.text(of: names[0], below: path))
+            let queueState = path == "/" ? nil : try? await client.children(of: QueueNodes(items: path).state).names
+            return PathKind.Facts(
+                path: path, node: node, children: names, sample: sample,
+                hasQueueState: queueState?.contains { ["claims", "marks", "takers"].contains($0) } ?? false)
+        } catch {
+            guard error.code == .noNode else { throw error }
+            return nil
+        }
+    }
+
+    private mutating func readSchedule(_ facts: PathKind.Facts, _ client: ZooKeeperClient) async throws {
+        do {
+            schedule = try await Schedule.status(client, at: facts.path)
+            if schedule != nil { kind = PathKind(name: "schedule", text: "a schedule") }
+        } catch {
+            guard error.code == .dataInconsistency || error.code == .noAuth else { throw error }
+            // Otherwise it is some other node of the same name.
+            let isKnown =
+                kind.name == "schedule" || facts.sample.map { $0.bytes.contains(Array("\"timetable\"".utf8)) } == true
+            guard isKnown else { return }
+            (kind, damage) = (PathKind(name: "schedule", text: "a schedule that cannot be read"), error)
+        }
+    }
+
+    private mutating func readParticipants(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
+        let agreement = Agreement<[UInt8]>(client, at: path)
+        for name in try await agreement.participants().prefix(limit) {
+            participants.append((name, try await agreement.processes(of: name)))
+        }
+    }
+}

@@ -1,0 +1,131 @@
+import ConclaveClient
+import ConclaveCore
+import Recipes
+
+/// What a path is at which nobody holds anything, judged by the layouts of the recipes.
+package struct PathKind: Equatable, Sendable {
+    /// What was read there.
+    package struct Facts: Sendable {
+        let path: String
+        let node: NodeData
+        /// Without the pin.
+        let children: [String]
+        /// The first of them.
+        let sample: NodeData?
+        /// Whether the bookkeeping of a queue lies beside it.
+        let hasQueueState: Bool
+    }
+
+    /// For scripts.
+    package let name: String
+    /// What follows the path in a sentence.
+    package let text: String
+
+    static let free = "nobody holds, nobody waits"
+    /// A lock that is free leaves no node.
+    static let missing = PathKind(name: "missing", text: free)
+
+    private init(_ name: String, _ text: String, see command: String? = nil) {
+        self.name = name
+        self.text = text + (command.map { "; see '\(Tool.name) \($0)'" } ?? "")
+    }
+
+    init(name: String, text: String) { self.init(name, text) }
+
+    init(_ facts: Facts) {
+        self = Self.byNames(facts) ?? Self.byData(facts) ?? Self.bySample(facts) ?? Self.plain(facts)
+    }
+
+    /// Recipes whose children have fixed names.
+    private static func byNames(_ facts: Facts) -> PathKind? {
+        let (path, names) = (facts.path, Set(facts.children))
+        func has(_ known: String...) -> Bool { !names.isEmpty && names.isSubset(of: known) }
+        let items = facts.children.count { name in
+            ["qn-", "queue-", "entry-"].contains(where: name.hasPrefix) && name.last?.isNumber == true
+        }
+        if items > 0 || facts.hasQueueState {
+            return .init("queue", "a queue with \(count(items, "item"))", see: "queue list \(path)")
+        }
+        if has("changes", "inboxes", "participants") {
+            return .init("agreement", "an agreement", see: "agree status \(path)")
+        }
+        if has("commands", "clients", "online") {
+            return .init("commands", "a command channel", see: "commands status \(path)")
+        }
+        if has("members", "assigner", "assignment", "shares") {
+            return .init("partitioner", "work that is partitioned among members", see: "members list \(path)/members")
+        }
+        if has("slots", "queue"), names.contains("slots") {
+            return .init("worker-ids", "worker ids", see: "shell ls \(path)/slots")
+        }
+        if has("locks", "leases") { return .init("semaphore", free) }
+        if has("runners", "done") { return .init("once", free) }
+        if has("state", "control", "schedulers") && names != ["state"] {
+            return .init("schedule", "a schedule that no scheduler has kept yet")
+        }
+        if has("history", "applied") { return value(facts, "a configuration") }
+        return nil
+    }
+
+    /// Recipes that mark their node.
+    private static func byData(_ facts: Facts) -> PathKind? {
+        let (path, bytes) = (facts.path, facts.node.bytes)
+        let text = String(decoding: bytes, as: UTF8.self)
+        if bytes == RecipeMarks.sequentialIDs { return .init("ids", "sequential ids", see: "id --help") }
+        if bytes.count == 10, let version = Int(text), facts.children.contains(text) {
+            return .init(
+                "configuration-set", "a set of configuration values, version \(version)",
+                see: "shell ls \(path)/\(text)")
+        }
+        // No text begins with such a byte.
+        if bytes.count == 8 || bytes.count == 4, bytes[0] == 0 || bytes[0] == 0xFF {
+            let number = bytes.reduce(bytes[0] == 0 ? 0 : -1) { $0 << 8 | Int64($1) }
+            return .init("counter", "a counter, or ids in blocks, at \(number)", see: "counter get \(path)")
+        }
+        guard let barrier = CountBarrierValue(bytes), let sample = facts.sample else { return nil }
+        let there = "\(facts.children.count) of \(barrier.count)"
+        return sample.stat.isOfSession
+            ? .init("barrier", "a barrier; \(there) are there") : .init("latch", "a latch; \(there) have counted")
+    }
+
+    /// Recipes whose children are all alike.
+    private static func bySample(_ facts: Facts) -> PathKind? {
+        guard let sample = facts.sample else { return nil }
+        let (path, number) = (facts.path, facts.children.count)
+        let text = String(decoding: sample.bytes, as: UTF8.self)
+        if text.hasPrefix("{"), text.contains("\"serviceType\"") {
+            return .init("service", "a service with \(count(number, "instance"))", see: "services --help")
+        }
+        if text.hasPrefix("{\"done\":"), text.contains("\"state\"") {
+            return .init("progress", "a progress board", see: "progress show \(path)")
+        }
+        if facts.children.contains(DoubleBarrierNodes.readyName) {
+            return .init("double-barrier", "a double barrier with \(count(number - 1, "member")) inside")
+        }
+        guard sample.stat.isOfSession else { return nil }
+        return .init(
+            "group", "a group, or a double barrier that waits, with \(count(number, "member"))",
+            see: "members list \(path)")
+    }
+
+    private static func plain(_ facts: Facts) -> PathKind {
+        let number = facts.children.count
+        if number > 0 { return .init("node", "a node with \(number) \(number == 1 ? "child" : "children"); \(free)") }
+        let stat = facts.node.stat
+        // Contenders have come and gone.
+        if facts.node.bytes.isEmpty, stat.version == 0, stat.cversion > 0 { return .init("lock", free) }
+        if stat.cversion > 0 {
+            return CountBarrierValue(facts.node.bytes) == nil
+                ? value(facts, "a value") : value(facts, "a barrier at which nobody waits, or a value")
+        }
+        // A gate is closed while its node exists, whatever that contains.
+        return value(facts, stat.version == 0 ? "a closed gate, or a value" : "a value")
+    }
+
+    private static func value(_ facts: Facts, _ what: String) -> PathKind {
+        let size = count(facts.node.bytes.count, "byte")
+        return .init("value", "\(what): version \(facts.node.stat.version), \(size)", see: "config get \(facts.path)")
+    }
+
+    private static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+}

@@ -1,0 +1,53 @@
+import ConclaveCore
+
+/// Runs the user's command for one of many steps, says so if it takes long, and stops it when the task is cancelled.
+struct StepCommand: Sendable {
+    static let timeLimitHelp = "stop COMMAND after this time; it has failed then (default: no limit)"
+
+    /// When a step that runs is first worth a line. Each next pause is twice as long.
+    private static let firstPause = Duration.seconds(10)
+
+    let words: [String]
+    let grace: Duration
+    let context: ToolContext
+
+    /// - Parameters:
+    ///   - step: what messages call it.
+    ///   - hold: the session under which it runs, if it needs one.
+    /// - Throws: ``CommandFailure`` unless it has ended by itself with status 0.
+    func run(
+        _ step: String, environment: [String: String], input: [UInt8], hold: JobHold? = nil, will: SessionWill? = nil
+    ) async throws {
+        try Task.checkCancellation()
+        let job: Job
+        do {
+            job = try await Job.start(
+                words, environment: environment, input: input, tool: context.executable,
+                patience: hold?.patience ?? grace, hold: hold, will: will)
+        } catch {
+            throw CommandFailure(error)
+        }
+        let leftovers = LeftoverNotice(command: words[0], consequence: "\(step) is not over")
+        let reminders = [Task { await leftovers.watch(job, context.console) }, Task { await remind(of: step) }]
+        defer { for reminder in reminders { reminder.cancel() } }
+        let (isOverdue, ending) = await withTaskCancellationHandler {
+            await job.becomesOverdue() ? (true, await job.stop(grace: grace)) : (false, await job.ending())
+        } onCancel: {
+            Task { await job.stop(grace: grace) }
+        }
+        // A command that was stopped has not done its step, whatever status it ends with.
+        try Task.checkCancellation()
+        guard !isOverdue else { throw CommandFailure(overdue: words[0]) }
+        guard ending.status == 0 else { throw CommandFailure(words[0], status: ending.status) }
+    }
+
+    private func remind(of step: String) async {
+        var (pause, total) = (Self.firstPause, Duration.zero)
+        // Throws only when cancelled, because the step is over.
+        while (try? await Task.sleep(for: pause, clock: .continuous)) != nil {
+            total += pause
+            pause *= 2
+            context.console.errorLine("\(Tool.name): \(step) still runs (\(DurationText.format(total)))")
+        }
+    }
+}

@@ -1,0 +1,59 @@
+#if canImport(Glibc)
+import Glibc
+#elseif canImport(Musl)
+import Musl
+#elseif canImport(Darwin)
+import Darwin
+#endif
+
+/// A file of the user's that other programs read at any time, also after a crash: they find the old content or the new.
+package enum AtomicFile {
+    /// Writes a file beside it, syncs that, and renames it. Follows links. Keeps the mode, and the owner as far as it may.
+    package static func write(_ bytes: [UInt8], to name: String) throws(SystemError) {
+        let path = resolved(name)
+        var old = stat()
+        let exists = stat(path, &old) == 0
+        if let reason = exists ? obstacle(old) : lstat(path, &old) == 0 ? "it is a link to nothing" : nil {
+            throw SystemError(reason, errno: .invalid)
+        }
+        let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[...$0]) } ?? "./"
+        // Hidden, so that a program which reads every file of the folder passes it over.
+        let temporary = "\(folder).conclave-\(String(UInt64.random(in: .min ... .max), radix: 16))"
+        let number = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, exists ? 0o600 : 0o666)
+        guard number >= 0 else { throw SystemError("create a file in \(folder)") }
+        let file = FileDescriptor(rawValue: number)
+        defer {
+            file.close()
+            unlink(temporary)
+        }
+        try file.writeAll(bytes)
+        if exists {
+            // Only root gives files away; others may keep the group.
+            if fchown(number, old.st_uid, old.st_gid) != 0 { _ = fchown(number, .max, old.st_gid) }
+            guard fchmod(number, old.st_mode & 0o777) == 0 else { throw SystemError("chmod") }
+        }
+        guard fsync(number) == 0 else { throw SystemError("fsync") }
+        guard rename(temporary, path) == 0 else { throw SystemError("rename") }
+        let directory = open(folder, O_RDONLY | O_CLOEXEC)
+        guard directory >= 0 else { return }
+        // Some file systems cannot sync a folder. The old content is what a crash leaves then.
+        _ = fsync(directory)
+        FileDescriptor(rawValue: directory).close()
+    }
+
+    private static func obstacle(_ file: stat) -> String? {
+        guard file.st_mode & S_IFMT == S_IFREG else { return "it is no regular file" }
+        // `/dev/stdout` may lead to a log.
+        let isOutput = [FileDescriptor.standardOutput, .standardError].contains { descriptor in
+            var other = stat()
+            return fstat(descriptor.rawValue, &other) == 0 && other.st_dev == file.st_dev && other.st_ino == file.st_ino
+        }
+        return isOutput ? "it is an output of this process" : nil
+    }
+
+    private static func resolved(_ name: String) -> String {
+        guard let path = realpath(name, nil) else { return name }
+        defer { free(path) }
+        return String(cString: path)
+    }
+}

@@ -1,0 +1,152 @@
+import ConclaveClient
+import ConclaveCommandKit
+import ConclaveServer
+import ConclaveSystem
+import Recipes
+import TestLanes
+import Testing
+
+@Suite("What holds for all commands", .live)
+struct OneToolTests {
+    private let commands = Tool.commands.map { $0.specification }
+
+    @Test("An option has one short form everywhere, and no two of a command share one")
+    func shortForms() {
+        // Released with -n for another meaning: the leases of a semaphore are no length of a list.
+        let options = commands.flatMap(\.options).filter { !["--limit", "--read-only"].contains($0.name) }
+        for (name, same) in Dictionary(grouping: options, by: \.name) {
+            #expect(Set(same.map(\.short)).count == 1, "\(name)")
+        }
+        for command in commands {
+            let shorts = command.options.compactMap(\.short)
+            #expect(Set(shorts).count == shorts.count, "\(command.name)")
+        }
+    }
+
+    @Test("No action takes an argument of its own from behind --")
+    func dashes() {
+        for command in commands {
+            for action in command.actions where action.runsCommand && action.arguments.upperBound == .max {
+                let own = Array(repeating: "/a", count: action.arguments.lowerBound - 1)
+                let parser = ArgumentParser(command)
+                #expect(throws: UsageError.self) {
+                    try parser.parse([action.name] + own.dropLast() + ["--", "/bin/sh", "x"])
+                }
+                #expect((try? parser.parse([action.name] + own + ["--", "sh", "-h"]))?.command == ["sh", "-h"])
+            }
+        }
+        // Words that are no program are still what they were for earlier releases.
+        #expect(
+            (try? ArgumentParser(QueueTool.specification).parse(["consume", "--", "/no/such/queue", "sh"]))?.command
+                == ["sh"])
+    }
+
+    @Test("Options may stand before the command, also with a value that is the name of one")
+    func leadingOptions() async throws {
+        try await withServer { server in
+            let tool = ToolFixture()
+            #expect(
+                await tool.run("-s", server.connectString, "--identity", "lock", "barrier", "close", "/g").status == 0)
+            #expect(await tool.run("--server=" + server.connectString, "shell", "get", "/g").output == "lock\n")
+            #expect(await tool.run("--sever", "x", "config", "get", "/g").errors.contains("did you mean --server?"))
+            #expect(await tool.run("shell", "-server", "x").errors.contains("did you mean --server?"))
+            #expect(await tool.run("ls", "/").errors.contains("did you mean shell ls?"))
+            #expect(await tool.run("-s", "x").status == 2)
+        }
+    }
+
+    @Test("The shell watches the configuration below a chroot")
+    func chroot() async throws {
+        try await withServer { server in
+            _ = await ToolFixture(server: server.connectString).run("shell", "create", "/app")
+            #expect(
+                await ToolFixture(server: server.connectString + "/app").run("shell", "config", "-w", "-s").status == 0)
+        }
+    }
+
+    @Test(
+        "inspect tells what a path is",
+        arguments: [
+            ("counter get /other", "missing", "does not exist"), ("queue put /p a b", "queue", "2 items"),
+            ("queue put /p a; queue take /p", "queue", "0 items"), ("barrier close /p", "value", "closed gate"),
+            ("barrier count-down /p -n 3", "latch", "1 of 3"), ("counter add /p 7", "counter", "at 7"),
+            ("id /p", "ids", "sequential ids"), ("config set /p x --history 2", "value", "a configuration"),
+            ("agree propose /p 1 x --to web -t 1ms", "agreement", "web  nobody serves"),
+            ("once /p -- true", "once", "is done"),
+            ("commands publish /p x", "commands", "command channel"),
+            ("shell create /p; shell create /p/a", "node", "1 child"),
+            ("shell create /p; shell create /p/control; shell create /p/state {", "schedule", "cannot be read"),
+        ])
+    func kinds(_ script: String, _ kind: String, _ words: String) async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            for line in script.split(separator: "; ") {
+                _ = await tool.run(line.split(separator: " ").map(String.init))
+            }
+            let result = await tool.run("inspect", "/p")
+            #expect(result.output.contains(words) && result.status == (kind == "schedule" ? 1 : 0))
+            #expect(await tool.run("inspect", "/p", "--json").output.hasSuffix(#""kind":"\#(kind)"}"# + "\n"))
+        }
+    }
+
+    @Test("inspect knows the recipes that live as long as their clients")
+    func liveKinds() async throws {
+        try await withServer { server in
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let tool = ToolFixture(server: server.connectString)
+                let calls: [(kind: String, start: @Sendable (String) async throws -> Void)] = [
+                    ("barrier", { _ = try await CountBarrier(client, at: $0, count: 2).pass() }),
+                    (
+                        "double-barrier",
+                        { path in
+                            let member = try await DoubleBarrier(client, at: path, count: 1).enter()
+                            try? await Self.forever()
+                            try await member.leave()
+                        }
+                    ),
+                    (
+                        "group",
+                        { try await Group(client, at: $0).withMembership(as: "a") { _ in try await Self.forever() } }
+                    ),
+                    (
+                        "progress",
+                        { try await ProgressBoard(client, at: $0).withWorker("a") { _ in try await Self.forever() } }
+                    ),
+                    ("election", { _ = try await MasterElection(client, at: $0).campaign().lost() }),
+                    (
+                        "partitioner",
+                        {
+                            try await Partitioner(client, at: $0, member: "a", shares: ["s"]).run { _ in
+                                try await Self.forever()
+                            }
+                        }
+                    ),
+                    ("worker-ids", { _ = try await WorkerSlots(client, at: $0, count: 2).acquire().lost() }),
+                    (
+                        "configuration-set",
+                        { _ = try await ConfigurationSet(client, at: $0).update { try $0.set("a", to: "b") } }
+                    ),
+                    (
+                        "service",
+                        { path in
+                            let instance = ServiceInstance<[String: String]>(
+                                service: String(path.dropFirst()), address: "h")
+                            try await Services(client, at: "/").withRegistration(instance) { _ in
+                                try await Self.forever()
+                            }
+                        }
+                    ),
+                ]
+                for (kind, start) in calls {
+                    let task = Task { try await start("/" + kind) }
+                    defer { task.cancel() }
+                    while await !tool.run("inspect", "/" + kind, "--json").output.contains(#""kind":"\#(kind)""#) {
+                        try Task.checkCancellation()
+                    }
+                }
+            }
+        }
+    }
+
+    private static func forever() async throws { try await OneShot<Void>().wait() }
+}

@@ -103,7 +103,10 @@ struct RecipeCase {
             "passages": journals.reduce(0) { $0 + $1.journal.passages.count { $0.enteredAt != nil } },
             "gates and latches": journals.reduce(0) { $0 + $1.journal.waits.count { $0.until != nil } },
             "sessions replaced": journals.reduce(0) { $0 + $1.journal.replacedSessions },
-            "due times run": Set(journals.flatMap(\.journal.runs).map { "\($0.path) \($0.due)" }).count,
+            "due times run": Set(
+                journals.flatMap(\.journal.runs).filter { !$0.isManual }.map { "\($0.path) \($0.due)" }
+            ).count,
+            "manual runs": journals.flatMap(\.journal.runs).count { $0.isManual && $0.attempt == 1 },
             "runs repeated": journals.flatMap(\.journal.runs).count { $0.attempt > 1 },
             "changes committed": changes(.committing), "changes aborted": changes(.aborting),
             "pieces done once": journals.flatMap(\.journal.onceCalls).count { $0.hasDone == true },

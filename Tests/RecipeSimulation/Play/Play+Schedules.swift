@@ -27,6 +27,7 @@ struct JobRun: Sendable {
     let due: Int64
     let attempt: Int
     let token: Zxid
+    let isManual: Bool
     var hasEnded = false
 }
 
@@ -58,7 +59,9 @@ extension Play {
     private func work(_ run: Schedule.Run, _ place: Scenario.Place) async throws {
         let number = program.journal.runs.count
         program.journal.runs.append(
-            JobRun(path: place.path, due: run.dueMilliseconds, attempt: run.attempt, token: run.token.zxid))
+            JobRun(
+                path: place.path, due: run.dueMilliseconds, attempt: run.attempt, token: run.token.zxid,
+                isManual: run.isManual))
         await program.pause(program.chance { $0.magnitude(1...250) })
         try Task.checkCancellation()
         if !program.isFinishing {

@@ -31,6 +31,11 @@ package enum InspectTool: ToolCommand {
         let lines =
             arguments.has(json) ? [json(path, found, limit: limit).text] : lines(path, found, context.console.style)
         for line in lines { context.console.line(line) }
+        // Scripts compare the one line that a free lock has always had.
+        if context.console.isTerminal, !arguments.has(json), found.kind.name == "lock", found.queue.isEmpty {
+            context.console.line(
+                "\(path) is empty: a lock that is free, a queue without items, or a group without members")
+        }
         if let damage = found.damage { throw damage }
         return ExitCode.success
     }

@@ -100,7 +100,8 @@ def schedule(cell):
 def scheduler(cell):
     """It has been on duty."""
     with cell.start(f"schedule {YEARLY} {{new}} -- true") as run:
-        run.wait_for(lambda: cell.value(cell.path + "/state"), "the schedule has a state")
+        # Its first write names no timetable yet.
+        run.wait_for(lambda: b'"next"' in (cell.value(cell.path + "/state") or b""), "the scheduler writes its timetable")
         run.stop()
 
 

@@ -50,6 +50,21 @@ struct OperatedToolTests {
         }
     }
 
+    @Test("forget refuses a mistyped id or name, and removes nothing then")
+    func forget() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            _ = await tool.run("agree", "propose", "/a", "1", "x", "--to", "p", "-t", "1ms")
+            for words in [["2"], ["2", "--participant", "p"], ["1", "--participant", "q"]] {
+                let result = await tool.run(["agree", "forget", "/a"] + words)
+                #expect(result.status == 1 && result.errors.contains("there is no"))
+            }
+            #expect(await tool.run("agree", "status", "/a").output.contains("not yet carried out by p"))
+            #expect(await tool.run("agree", "forget", "/a", "1", "--participant", "p").status == 0)
+            #expect(await tool.run("agree", "status", "/a").output.isEmpty)
+        }
+    }
+
     @Test("A signal lets a run, or a commit, come to its end", arguments: [true, false])
     func drain(isSchedule: Bool) async throws {
         try await withServer { server in

@@ -159,13 +159,14 @@ package enum AgreeTool: ToolCommand {
         try await ConnectionOptions.withClient(arguments, context) { client in
             let agreement = Agreement<[UInt8]>(client, at: path)
             let status = if let id { try await agreement.status(of: id) } else { nil as AgreementStatus? }
+            if let id, status == nil { throw ToolFailure("there is no change \(id) at \(path)") }
             if let name {
                 guard try await agreement.participants().contains(name) else {
                     throw ToolFailure("there is no participant \(name) at \(path)")
                 }
                 return try await agreement.forget(participant: name, in: id)
             }
-            guard let status else { throw ToolFailure("there is no change \(id ?? "") at \(path)") }
+            guard let status else { return }
             do {
                 try await agreement.forget(status.id)
             } catch let error as ZooKeeperError where error.code == .notEmpty {

@@ -10,8 +10,12 @@ struct LeaderWatch: Sendable {
     /// When the leader was heard, or the last beat stayed away.
     private var countedAt: Instant
     private var answeredAt: Instant
+    /// The last byte on the quorum port, or the end of work that kept this server from listening.
+    private(set) var silentSince: Instant
+    /// Nothing is read from the connection at the moment, because the disk is behind.
+    private(set) var isPaused = false
 
-    init(now: Instant) { (countedAt, answeredAt) = (now, now) }
+    init(now: Instant) { (countedAt, answeredAt, silentSince) = (now, now, now) }
 
     /// When the next heartbeat is missing.
     func nextBeat(isServing: Bool) -> Instant {
@@ -25,6 +29,17 @@ struct LeaderWatch: Sendable {
     }
 
     mutating func heard(now: Instant) { (missedBeats, countedAt) = (0, now) }
+
+    mutating func received(now: Instant) { (missedBeats, countedAt, silentSince) = (0, now, now) }
+
+    mutating func restartTimeout(now: Instant) { silentSince = now }
+
+    mutating func pause() { isPaused = true }
+
+    mutating func resume(now: Instant) {
+        isPaused = false
+        received(now: now)
+    }
 
     mutating func answered(now: Instant) { answeredAt = now }
 

@@ -3,8 +3,6 @@ import ConclaveWire
 
 /// Finding the leader and promising to follow it.
 extension LearnerMachine {
-    /// However long the options say; bounds the arithmetic, too.
-    private static let longestRetryMilliseconds: Int64 = 60_000
     private static let turnedAway = "connections are accepted and then closed"
 
     // MARK: Events
@@ -13,38 +11,27 @@ extension LearnerMachine {
     package mutating func connected(now: Instant) {
         guard phase == .connecting else { return }
         phase = .discovering
-        heard = now
-        var info = LearnerInfo(serverID: options.myID, configurationVersion: configuration.version)
+        watch.restartTimeout(now: now)
+        var info = LearnerInfo(serverID: options.myID, configurationVersion: membership.configuration.version)
         if options.leaseMilliseconds > 0 || options.leaderTimeoutMilliseconds > 0 {
             info.leaseMilliseconds = Int32(clamping: options.leaseMilliseconds)
         }
         info.hasForgotten = hasForgotten
         // Wraps for no epoch that a zxid can hold.
-        let zxid = Zxid(rawValue: acceptedEpoch << 32)
+        let zxid = Zxid(rawValue: discovery.acceptedEpoch << 32)
         send(role == .observer ? .observerInfo : .followerInfo, zxid: zxid, data: info.data)
     }
 
     /// The leader could not be reached.
-    ///
-    /// A leader that was elected this moment may not listen yet, so the first tries follow each other closely. Together
-    /// they take as long as the reference's, which lie ``EnsembleOptions/connectRetryMilliseconds`` apart, and as long as
-    /// a leader of the reference waits for better votes when this server has decided already.
     package mutating func connectFailed(reason: String, now: Instant) {
-        guard phase == .connecting else { return }
-        connectFailure = reason
-        tryAgain(now: now)
+        if phase == .connecting { tryAgain(reason, now: now) }
     }
 
-    private mutating func tryAgain(now: Instant) {
-        let gap = min(max(1, options.connectRetryMilliseconds), Self.longestRetryMilliseconds)
-        let delay = max(1, gap >> Int64(max(0, 4 - connectFailures)))
-        connectFailures += 1
-        connectWaitedMilliseconds += delay
-        let counted = max(0, connectWaitedMilliseconds - 1 - max(0, options.finalizeWaitMilliseconds))
-        guard counted / gap + 1 < options.connectTries, now < connectUntil else {
-            return end("server \(leader) could not be reached \(connectFailures) times: \(connectFailure)")
+    private mutating func tryAgain(_ reason: String, now: Instant) {
+        guard let next = dialer.failed(options, now: now) else {
+            return end("server \(leader) could not be reached \(dialer.failures) times: \(reason)")
         }
-        phase = .waitingToConnect(until: now.advanced(byMilliseconds: delay))
+        phase = .waitingToConnect(until: next)
     }
 
     /// The connection is gone.
@@ -59,9 +46,9 @@ extension LearnerMachine {
         case .connecting: connectFailed(reason: Self.turnedAway, now: now)
         // The last try, which was reported already.
         case .waitingToConnect: break
-        case .discovering where packets.pendingBytes == 0 && !leaderWasLooking:
-            (hasBeenTurnedAway, connectFailure) = (true, Self.turnedAway)
-            tryAgain(now: now)
+        case .discovering where packets.pendingBytes == 0:
+            if dialer.turnedAway() { fallthrough }
+            tryAgain(Self.turnedAway, now: now)
         case .discovering, .promising, .opening, .receivingSnapshot, .truncating, .synchronising, .storingSnapshot,
             .securing, .savingEpoch, .acknowledged, .serving, .ended:
             end("the connection to server \(leader) was closed")
@@ -79,8 +66,7 @@ extension LearnerMachine {
         case .connecting, .waitingToConnect: end("server \(leader) is looking for a leader itself")
         case .discovering:
             guard packets.pendingBytes == 0 else { return }
-            if isLate || hasBeenTurnedAway { return end("server \(leader) is looking for a leader itself") }
-            leaderWasLooking = true
+            if isLate || dialer.leaderIsLooking() { end("server \(leader) is looking for a leader itself") }
         case .promising, .opening, .receivingSnapshot, .truncating, .synchronising, .storingSnapshot, .securing,
             .savingEpoch, .acknowledged, .serving, .ended:
             break
@@ -100,7 +86,7 @@ extension LearnerMachine {
         switch phase {
         case .connecting: end("server \(leader) could not be reached in time")
         case .waitingToConnect:
-            guard now < connectUntil else { return end("server \(leader) could not be reached in time") }
+            guard now < dialer.deadline else { return end("server \(leader) could not be reached in time") }
             phase = .connecting
             actions.append(.connect)
         case .discovering, .opening, .receivingSnapshot, .synchronising, .acknowledged, .serving:
@@ -120,21 +106,14 @@ extension LearnerMachine {
             return end("server \(leader) speaks a protocol older than release 3.4")
         }
         guard isOfOwnHistory(info.history) else { return }
-        leaderKnowsIDs = info.history != nil
-        epoch = packet.zxid.rawValue >> 32
-        leaderConfirmsSessions = info.confirmsSessions
         watch.beatMilliseconds = Int64(info.beatMilliseconds)
-        if epoch > acceptedEpoch {
+        switch discovery.offered(packet.zxid.rawValue >> 32, info, to: role) {
+        case .promise:
             phase = .promising
             actions.append(.saveAcceptedEpoch(epoch))
-        } else if epoch == acceptedEpoch {
-            // The promise may have been counted already, by this leader or another; it does not count again.
-            acknowledgeEpoch(nil, now: now)
-        } else if role == .observer, epoch >= currentEpoch {
-            // An observer's promise counts for nobody: it may follow where it has no history of a later epoch.
-            acknowledgeEpoch(nil, now: now)
-        } else {
-            end("the epoch of server \(leader), \(epoch), is below the accepted one, \(acceptedEpoch)")
+        case .followWithoutPromise: acknowledgeEpoch(now: now)
+        case .refuse:
+            end("the epoch of server \(leader), \(epoch), is below the accepted one, \(discovery.acceptedEpoch)")
         }
     }
 
@@ -149,17 +128,14 @@ extension LearnerMachine {
     /// The promise is on disk.
     package mutating func savedAcceptedEpoch(now: Instant) {
         guard phase == .promising else { return }
-        acknowledgeEpoch(hasForgotten ? nil : currentEpoch, now: now)
+        acknowledgeEpoch(now: now)
         process(now: now)
     }
 
-    private mutating func acknowledgeEpoch(_ current: Int64?, now: Instant) {
-        // Whoever has nothing is sent everything. That it has a history was said, and counted, over the connection before.
-        let end = wantsSnapshotIn == epoch ? QuorumPacket.noZxid : lastZxid
-        var ack = AckEpoch(currentEpoch: current)
-        if leaderKnowsIDs { ack.history = own?.claim }
-        send(.ackEpoch, zxid: end, data: ack.data)
+    private mutating func acknowledgeEpoch(now: Instant) {
+        let packet = discovery.acknowledgement(lastZxid: lastZxid, claim: own?.claim, hasForgotten: hasForgotten)
+        packet.encode(into: &output)
         phase = .opening
-        heard = now
+        watch.restartTimeout(now: now)
     }
 }

@@ -9,31 +9,17 @@ extension LearnerMachine {
         take(proposal, isAcknowledged: role == .participant)
     }
 
-    /// COMMIT.
-    mutating func receivedCommit(_ zxid: Zxid) { commit(zxid, designatedLeader: nil) }
-
-    /// COMMITANDACTIVATE.
-    mutating func receivedCommitAndActivate(_ packet: QuorumPacket) {
+    /// COMMITANDACTIVATE or INFORMANDACTIVATE.
+    mutating func receivedActivation(_ packet: QuorumPacket) {
         guard let activation = try? Activation(packet.data) else {
             return end("server \(leader) activated a configuration without naming its leader")
         }
-        commit(packet.zxid, designatedLeader: activation.leader)
-    }
-
-    /// INFORM: a proposal that is committed already.
-    mutating func receivedInform(_ packet: QuorumPacket) {
-        inform(packet.data, zxid: packet.zxid, designatedLeader: nil)
-    }
-
-    /// INFORMANDACTIVATE.
-    mutating func receivedInformAndActivate(_ packet: QuorumPacket) {
-        guard let activation = try? Activation(packet.data) else {
-            return end("server \(leader) activated a configuration without naming its leader")
-        }
+        if packet.kind == .commitAndActivate { return commit(packet.zxid, designatedLeader: activation.leader) }
         inform(activation.body, zxid: packet.zxid, designatedLeader: activation.leader)
     }
 
-    private mutating func inform(_ body: [UInt8]?, zxid: Zxid, designatedLeader: ServerID?) {
+    /// INFORM: a proposal that is committed already.
+    mutating func inform(_ body: [UInt8]?, zxid: Zxid, designatedLeader: ServerID?) {
         guard let proposal = proposal(body, zxid: zxid) else { return }
         take(proposal, isAcknowledged: false)
         guard phase != .ended else { return }
@@ -61,7 +47,7 @@ extension LearnerMachine {
             return end("server \(leader) sent transaction \(proposal.zxid) out of order, after \(backlog.received)")
         }
         if case .reconfigure(_, let data, _) = proposal.transaction.change {
-            guard rememberConfiguration(data, zxid: proposal.zxid) else { return }
+            if let reason = membership.propose(data, at: proposal.zxid, into: &actions) { return end(reason) }
         }
         if memoryIsStale {
             backlog.hold(proposal, isAcknowledged: isAcknowledged)
@@ -71,7 +57,7 @@ extension LearnerMachine {
         }
     }
 
-    private mutating func commit(_ zxid: Zxid, designatedLeader: ServerID?) {
+    mutating func commit(_ zxid: Zxid, designatedLeader: ServerID?) {
         guard zxid > backlog.committed else { return }
         guard let first = backlog.uncommitted.first, first.zxid == zxid else {
             let expected = backlog.uncommitted.first.map(\.zxid.description) ?? "none"
@@ -87,8 +73,6 @@ extension LearnerMachine {
         } else {
             actions.append(.commit(through: zxid))
         }
-        guard let change = proposed.first, change.zxid == zxid else { return }
-        proposed.removeFirst()
-        if let designatedLeader { adopt(change.configuration, designatedLeader: designatedLeader) }
+        if let reason = membership.commit(zxid, successor: designatedLeader, into: &actions) { end(reason) }
     }
 }

@@ -10,8 +10,7 @@ extension LearnerMachine {
         case .receivingSnapshot: stream.append(bytes)
         default: packets.append(bytes)
         }
-        heard = now
-        watch.heard(now: now)
+        watch.received(now: now)
         process(now: now)
         if packets.pendingBytes > Self.maximumWaitingBytes || backlog.uncommittedBytes > Self.maximumWaitingBytes {
             end("server \(leader) sent more than can be kept waiting")
@@ -69,10 +68,9 @@ extension LearnerMachine {
     private mutating func follow(_ packet: QuorumPacket, now: Instant) {
         switch packet.kind {
         case .proposal: receivedProposal(packet)
-        case .commit: receivedCommit(packet.zxid)
-        case .commitAndActivate: receivedCommitAndActivate(packet)
-        case .inform: receivedInform(packet)
-        case .informAndActivate: receivedInformAndActivate(packet)
+        case .commit: commit(packet.zxid, designatedLeader: nil)
+        case .inform: inform(packet.data, zxid: packet.zxid, designatedLeader: nil)
+        case .commitAndActivate, .informAndActivate: receivedActivation(packet)
         case .ping: receivedPing(packet.zxid, now: now)
         case .newLeader: receivedNewLeader(packet)
         case .upToDate:
@@ -125,7 +123,7 @@ extension LearnerMachine {
     }
 
     mutating func endForSilence(now: Instant) {
-        end("nothing was heard from server \(leader) for \(now.milliseconds(since: heard)) ms")
+        end("nothing was heard from server \(leader) for \(now.milliseconds(since: watch.silentSince)) ms")
     }
 
     private mutating func receivedRevalidation(_ packet: QuorumPacket) {

@@ -11,7 +11,7 @@ extension LearnerMachine {
         guard zxid.rawValue >= 0, zxid.rawValue >> 32 <= epoch else {
             return end("server \(leader) sent \(packet.kind) to \(zxid), which is not in its epoch, \(epoch)")
         }
-        guard wantsSnapshotIn != epoch || packet.kind == .snapshot else {
+        guard !discovery.wantsSnapshot || packet.kind == .snapshot else {
             return end("server \(leader) was asked for a snapshot and sent \(packet.kind)")
         }
         guard packet.kind == .diff || packet.kind == .truncate || packet.kind == .snapshot else {
@@ -24,8 +24,7 @@ extension LearnerMachine {
                 return end("server \(leader) sent a DIFF to \(zxid), which does not go on from \(lastZxid)")
             }
             note(.info, "server \(leader) sends what is missing from \(lastZxid) to \(zxid)")
-            differenceEnd = zxid
-            phase = .synchronising
+            phase = .synchronising(through: zxid)
         case .truncate:
             guard zxid <= lastZxid else {
                 return end("server \(leader) sent a TRUNC to \(zxid), which is beyond \(lastZxid)")
@@ -58,7 +57,7 @@ extension LearnerMachine {
             return false
         }
         // What was found over the connection before stands: this leader was not told where the history ends.
-        guard wantsSnapshotIn != epoch, let parting = own?.parting(at: opening, offer, in: epoch, last: lastZxid) else {
+        guard !discovery.wantsSnapshot, let parting = own?.parting(at: opening, offer, in: epoch, last: lastZxid) else {
             return true
         }
         actions.append(.keep(parting))
@@ -82,8 +81,8 @@ extension LearnerMachine {
     package mutating func truncated(now: Instant) {
         guard case .truncating(let zxid) = phase else { return }
         backlog = LearnerBacklog(at: zxid)
-        phase = .synchronising
-        heard = now
+        phase = .synchronising(through: zxid)
+        watch.restartTimeout(now: now)
         process(now: now)
     }
 
@@ -112,7 +111,7 @@ extension LearnerMachine {
         stream = SnapshotStreamDecoder(maximumFieldBytes: Limits.entry.value)
         actions.append(.endSnapshot(zxid: zxid))
         backlog = LearnerBacklog(at: zxid)
-        phase = .synchronising
+        phase = .synchronising(through: zxid)
         return true
     }
 
@@ -120,16 +119,14 @@ extension LearnerMachine {
 
     /// NEWLEADER: all that came before it must be durable before the epoch is, and that before the answer.
     mutating func receivedNewLeader(_ packet: QuorumPacket) {
-        guard phase == .synchronising else { return end("server \(leader) sent NEWLEADER twice") }
+        guard case .synchronising(let promised) = phase else { return end("server \(leader) sent NEWLEADER twice") }
         guard packet.zxid == epochStart else {
             return end("server \(leader) sent NEWLEADER \(packet.zxid) in epoch \(epoch)")
         }
-        guard backlog.received >= differenceEnd else {
-            return end(
-                "server \(leader) promised transactions up to \(differenceEnd), sent them up to \(backlog.received)")
+        guard backlog.received >= promised else {
+            return end("server \(leader) promised transactions up to \(promised), sent them up to \(backlog.received)")
         }
-        announceConfiguration(packet.data)
-        guard phase != .ended else { return }
+        if let reason = membership.announce(packet.data, into: &actions) { return end(reason) }
         if memoryIsStale {
             phase = .storingSnapshot
             actions.append(.writeSnapshot)
@@ -142,7 +139,7 @@ extension LearnerMachine {
     package mutating func snapshotWritten(now: Instant) {
         guard phase == .storingSnapshot else { return }
         memoryIsStale = false
-        heard = now
+        watch.restartTimeout(now: now)
         for proposal in backlog.release() { actions.append(.append(proposal)) }
         secure()
         process(now: now)
@@ -157,7 +154,7 @@ extension LearnerMachine {
         guard case .securing(let zxid) = phase else { return }
         if let first = backlog.unsynced.first, first.zxid <= zxid { return }
         // The leader counts on the id when it hears of the epoch.
-        if !take(offer?.claim), epoch == currentEpoch, !hasForgotten {
+        if !take(offer?.claim), epoch == discovery.currentEpoch, !hasForgotten {
             acknowledge()
         } else {
             phase = .savingEpoch
@@ -168,7 +165,7 @@ extension LearnerMachine {
     /// The epoch is on disk.
     package mutating func savedCurrentEpoch(now: Instant) {
         guard phase == .savingEpoch else { return }
-        heard = now
+        watch.restartTimeout(now: now)
         acknowledge()
     }
 
@@ -190,11 +187,7 @@ extension LearnerMachine {
         case .serving: return note(.warning, "server \(leader) sent UPTODATE again")
         default: return end("server \(leader) sent UPTODATE without being told that its history is durable here")
         }
-        if let announced {
-            self.announced = nil
-            adopt(announced, designatedLeader: nil)
-            guard phase != .ended else { return }
-        }
+        if let reason = membership.adoptAnnounced(into: &actions) { return end(reason) }
         phase = .serving
         send(.ack, zxid: epochStart)
         actions.append(.startServing(epoch: epoch))
@@ -208,7 +201,7 @@ extension LearnerMachine {
         guard phase != .ended else { return }
         backlog.synced(through: receipt.through)
         if case .securing = phase {
-            heard = now
+            watch.restartTimeout(now: now)
             saveEpochIfSecured()
         }
         acknowledgeProposals()

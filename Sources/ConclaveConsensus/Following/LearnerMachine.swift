@@ -29,8 +29,8 @@ package struct LearnerMachine: Sendable {
         case opening
         case receivingSnapshot(zxid: Zxid)
         case truncating(to: Zxid)
-        /// Up to NEWLEADER.
-        case synchronising
+        /// Up to NEWLEADER, which must not come before what the opening packet has promised.
+        case synchronising(through: Zxid)
         case storingSnapshot
         /// Until what came before NEWLEADER has been synced.
         case securing(through: Zxid)
@@ -45,42 +45,20 @@ package struct LearnerMachine: Sendable {
     package static let maximumWaitingBytes = 256 << 20
 
     package let options: EnsembleOptions
-    package let role: EnsembleMember.Role
-    package let leader: ServerID
-    let acceptedEpoch: Int64
-    let currentEpoch: Int64
     /// The end of the own history, which the leader is told.
     let lastZxid: Zxid
-    /// In this epoch the leader has told this server to cut its history where it cannot be cut.
-    let wantsSnapshotIn: Int64?
     /// This server has lost data: it supports nobody's history before it has the leader's. To be set before it connects.
     package var hasForgotten = false
     /// `nil` where ids are not used. To be set before it connects.
     package var own: OwnHistory?
     /// What the leader has said of its history with its opening packet.
     package internal(set) var offer: HistoryOffer?
-    var leaderKnowsIDs = false
-    /// The leader's epoch; 0 before it is known.
-    package internal(set) var epoch: Int64 = 0
-    /// What the leader says of itself, see ``LeaderInfo``.
-    package internal(set) var leaderConfirmsSessions = false
 
     var phase = Phase.connecting
-    /// Dialling ends here.
-    let connectUntil: Instant
-    var connectFailures = 0
-    var connectWaitedMilliseconds: Int64 = 0
-    /// A connection was closed before the leader said anything.
-    var hasBeenTurnedAway = false
-    /// While this one waits for its first word, the leader was heard to look for one.
-    var leaderWasLooking = false
-    /// The last sign of life from the leader, or the end of work that kept this server from listening.
-    var heard: Instant
-    /// Nothing is read from the connection at the moment, because the disk is behind.
-    private(set) var isPaused = false
+    var dialer: LeaderDialer
+    var discovery: EpochDiscovery
+    var membership: LearnerMembership
     var watch: LeaderWatch
-    /// Why the leader could not be reached the last time.
-    var connectFailure = ""
     /// Counts from the next packets on. Those beyond it wait for ``takeMore(now:)``.
     package var commitStep = CommitStep.unlimited
     package internal(set) var hasMoreToTake = false
@@ -90,20 +68,13 @@ package struct LearnerMachine: Sendable {
     var backlog: LearnerBacklog
     /// The history on disk is not the leader's: transactions go to memory until a snapshot replaces it.
     var memoryIsStale = false
-    /// Where a DIFF leads.
-    var differenceEnd = Zxid(rawValue: .min)
     /// A snapshot was loaded and no PING has told yet how far it may reach.
     var digestsAreVague = false
     var pingZxid = Zxid.zero
 
-    /// The configuration that holds.
-    package internal(set) var configuration: EnsembleConfiguration
-    /// What NEWLEADER brought; adopted with UPTODATE.
-    package internal(set) var announced: EnsembleConfiguration?
-    /// Configurations among the uncommitted proposals.
-    var proposed: [ProposedConfiguration] = []
-
     var output = ByteWriter()
+    /// What was handed out last. The two buffers take turns, so that neither is allocated again.
+    private var lastOutput = ByteWriter()
     var actions: [LearnerAction] = []
 
     /// Dials at once.
@@ -119,30 +90,30 @@ package struct LearnerMachine: Sendable {
         lastZxid: Zxid, wantsSnapshotIn: Int64? = nil, configuration: EnsembleConfiguration, now: Instant
     ) {
         self.options = options
-        self.role = role
-        self.leader = leader
-        self.acceptedEpoch = acceptedEpoch
-        self.currentEpoch = currentEpoch
         self.lastZxid = lastZxid
-        self.wantsSnapshotIn = wantsSnapshotIn
-        self.configuration = configuration
+        dialer = LeaderDialer(options, now: now)
+        discovery = EpochDiscovery(accepted: acceptedEpoch, current: currentEpoch, wantsSnapshotIn: wantsSnapshotIn)
+        membership = LearnerMembership(configuration, options: options, role: role, leader: leader)
         // A leader's limits may be higher than this server's: what it has committed must be taken.
         packets = QuorumPacketDecoder(maximumBytes: Limits.entry.value)
         stream = SnapshotStreamDecoder(maximumFieldBytes: Limits.entry.value)
         backlog = LearnerBacklog(at: lastZxid)
-        heard = now
         watch = LeaderWatch(now: now)
-        connectUntil = now.advanced(byMilliseconds: options.connectToLeaderMilliseconds)
         actions.append(.connect)
     }
 
     // MARK: Questions
 
+    package var role: EnsembleMember.Role { membership.role }
+    package var leader: ServerID { membership.leader }
+    /// What NEWLEADER brought; adopted with UPTODATE.
+    package var announced: EnsembleConfiguration? { membership.announced }
+    /// The leader's epoch; 0 before it is known.
+    package var epoch: Int64 { discovery.epoch }
+    /// What the leader says of itself, see ``LeaderInfo``.
+    package var leaderConfirmsSessions: Bool { discovery.leaderConfirmsSessions }
     /// Clients can be served.
     package var isServing: Bool { phase == .serving }
-    package var hasEnded: Bool { phase == .ended }
-    /// The last transaction that the leader is known to have committed.
-    package var committed: Zxid { backlog.committed }
     /// A connection is being dialled.
     package var isConnecting: Bool { phase == .connecting }
     /// The leader has not said a word on the quorum port.
@@ -153,19 +124,19 @@ package struct LearnerMachine: Sendable {
     /// When ``tick(now:extraBeats:)`` has something to do.
     package var nextDeadline: Instant { min(phaseDeadline, nextBeat, nextSignOfLife) }
 
-    var nextBeat: Instant { isPaused || hasEnded ? .distantFuture : watch.nextBeat(isServing: isServing) }
+    var nextBeat: Instant { watch.isPaused || phase == .ended ? .distantFuture : watch.nextBeat(isServing: isServing) }
     var nextSignOfLife: Instant { isServing ? watch.nextSignOfLife : .distantFuture }
 
     var phaseDeadline: Instant {
         // Whoever does not listen cannot say that the leader is silent.
-        if isPaused { return .distantFuture }
+        if watch.isPaused { return .distantFuture }
         return switch phase {
-        case .connecting: connectUntil
-        case .waitingToConnect(let until): min(until, connectUntil)
+        case .connecting: dialer.deadline
+        case .waitingToConnect(let until): min(until, dialer.deadline)
         // The leader waits for others so long before it says UPTODATE, and is silent meanwhile.
         case .discovering, .opening, .receivingSnapshot, .synchronising, .acknowledged:
-            heard.advanced(byMilliseconds: options.initMilliseconds)
-        case .serving: heard.advanced(byMilliseconds: options.syncMilliseconds)
+            watch.silentSince.advanced(byMilliseconds: options.initMilliseconds)
+        case .serving: watch.silentSince.advanced(byMilliseconds: options.syncMilliseconds)
         // The own disk is at work; a leader that is gone shows afterwards.
         case .promising, .truncating, .storingSnapshot, .securing, .savingEpoch, .ended: .distantFuture
         }
@@ -174,14 +145,10 @@ package struct LearnerMachine: Sendable {
     // MARK: Pauses
 
     /// Nothing more is read from the connection.
-    package mutating func paused() { isPaused = true }
+    package mutating func paused() { watch.pause() }
 
     /// The connection is read again. The leader has as much time to be heard as at the begin.
-    package mutating func resumed(now: Instant) {
-        isPaused = false
-        heard = now
-        watch.heard(now: now)
-    }
+    package mutating func resumed(now: Instant) { watch.resume(now: now) }
 
     // MARK: Output
 
@@ -189,17 +156,12 @@ package struct LearnerMachine: Sendable {
     package mutating func takeActions(into taken: inout [LearnerAction]) {
         if output.count > 0 {
             if phase != .ended { actions.append(.send(output.bytes)) }
-            output = ByteWriter()
+            swap(&output, &lastOutput)
+            output.reset(expecting: lastOutput.count)
         }
         guard !taken.isEmpty else { return swap(&taken, &actions) }
         taken.append(contentsOf: actions)
         actions.removeAll(keepingCapacity: true)
-    }
-
-    package mutating func takeActions() -> [LearnerAction] {
-        var taken: [LearnerAction] = []
-        takeActions(into: &taken)
-        return taken
     }
 
     mutating func send(_ kind: QuorumPacket.Kind, zxid: Zxid = QuorumPacket.noZxid, data: [UInt8]? = nil) {

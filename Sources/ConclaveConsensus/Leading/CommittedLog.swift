@@ -13,6 +13,8 @@ import ConclaveWire
 package struct CommittedLog: Sendable {
     /// The transaction behind which the log begins: known to be in the history, its content may not be here.
     package private(set) var floor: Zxid
+    /// The newest transaction of the history; the floor while the log is empty.
+    package private(set) var last: Zxid
     package let countLimit: Int
     package let byteLimit: Int
     /// Of the bodies.
@@ -23,7 +25,7 @@ package struct CommittedLog: Sendable {
     ///
     /// The reference keeps one transaction more than `commitLogCount` says, and so does this one.
     package init(after floor: Zxid, countLimit: Int, byteLimit: Int) {
-        self.floor = floor
+        (self.floor, last) = (floor, floor)
         self.countLimit = max(1, countLimit)
         self.byteLimit = max(1, byteLimit)
     }
@@ -34,8 +36,6 @@ package struct CommittedLog: Sendable {
 
     package var count: Int { entries.count }
     package var isEmpty: Bool { entries.isEmpty }
-    /// The newest transaction of the history; the floor while the log is empty.
-    package var last: Zxid { entries.last?.zxid ?? floor }
 
     /// The transaction `offset` places behind the first; the offset must be below ``count``.
     package subscript(offset: Int) -> Proposal { entries[offset] }
@@ -44,11 +44,8 @@ package struct CommittedLog: Sendable {
     /// and becomes its floor.
     package mutating func append(_ proposal: Proposal) {
         guard proposal.zxid > last else { return }
-        guard last.isFollowed(by: proposal.zxid) else {
-            removeAll(after: proposal.zxid)
-            floor = proposal.zxid
-            return
-        }
+        guard last.isFollowed(by: proposal.zxid) else { return removeAll(after: proposal.zxid) }
+        last = proposal.zxid
         entries.append(proposal)
         byteCount += proposal.body.count
         while entries.count > countLimit || byteCount > byteLimit, let oldest = entries.popFirst() {
@@ -65,6 +62,7 @@ package struct CommittedLog: Sendable {
             while let newest = entries.last, newest.zxid > zxid, let dropped = entries.popLast() {
                 byteCount -= dropped.body.count
             }
+            last = entries.last?.zxid ?? floor
             // The cut is where the history ends, so nothing between it and the last entry exists.
             if last < zxid { removeAll(after: zxid) }
         }
@@ -74,7 +72,7 @@ package struct CommittedLog: Sendable {
     package mutating func removeAll(after zxid: Zxid) {
         entries.removeAll()
         byteCount = 0
-        floor = zxid
+        (floor, last) = (zxid, zxid)
     }
 
     /// The offset of the first transaction behind a zxid; ``count`` if there is none. Cost: O(log n).

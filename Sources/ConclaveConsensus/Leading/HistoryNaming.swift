@@ -51,24 +51,20 @@ package struct HistoryNaming: Sendable {
         }
     }
 
-    mutating func propose(
-        in epoch: Int64, behind last: Zxid, by leader: ServerID, isQuorum: ((ServerID) -> Bool) -> Bool
-    ) {
+    mutating func propose(in epoch: Int64, behind last: Zxid, by leader: ServerID, quorum: JointQuorum) {
         trail.begin(epoch, tag: tag, behind: last)
         guard claim.settledID == nil else { return }
         let id = claim.id ?? spare
         // The only voter must not have a later epoch on its disk before it has an id that keeps it apart.
-        claim = isQuorum { $0 == leader } ? .settled(id) : .proposed(id, epoch: epoch)
-        let reporters = reporters + [leader]
-        isConclusive = isQuorum { reporters.contains($0) }
+        claim = quorum.decides { $0 == leader } ? .settled(id) : .proposed(id, epoch: epoch)
+        isConclusive = quorum.decidesWithLeader(reporters.contains)
     }
 
     /// - Returns: whether the id is settled by that.
-    mutating func stored(by voter: ServerID, isQuorum: ((ServerID) -> Bool) -> Bool) -> Bool {
+    mutating func stored(by voter: ServerID, quorum: JointQuorum) -> Bool {
         guard case .proposed(let id, _) = claim else { return false }
         if !holders.contains(voter) { holders.append(voter) }
-        let holders = holders
-        guard isQuorum({ holders.contains($0) }) else { return false }
+        guard quorum.decides(holders.contains) else { return false }
         claim = .settled(id)
         return true
     }
@@ -85,51 +81,5 @@ package struct HistoryNaming: Sendable {
         return HistoryOffer(
             claim, shared: shared, digest: learner == start || shared == start ? digest : isKnown ? logged?.value : nil,
             trail: trail)
-    }
-}
-
-extension LeaderMachine {
-    /// Takes the claim in ACKEPOCH; `false` if the learner is sent away.
-    mutating func hear(_ other: HistoryClaim?, slot: Int) -> Bool {
-        guard let other, let before = naming?.claim else { return true }
-        if let id = naming?.rival(in: other) {
-            drop(slot, .otherHistory(id))
-            return false
-        }
-        learners[slot].knowsIDs = true
-        guard let voter = voter(slot) else { return true }
-        if phase == .awaitingEpochAcks {
-            naming?.gather(other, from: voter)
-        } else if !isRelay, before.settledID == nil, other.settledID != nil {
-            announce(other)
-            actions.append(.saveClaim(other))
-        }
-        return true
-    }
-
-    /// A quorum has promised the epoch.
-    mutating func proposeID() {
-        guard var naming else { return }
-        naming.propose(in: epoch, behind: ownLastZxid, by: options.myID, isQuorum: decides)
-        self.naming = naming
-        actions.append(.saveClaim(naming.claim))
-    }
-
-    /// A voter has the epoch on its disk, and the id with it.
-    mutating func countID(of voter: ServerID) {
-        guard !isRelay, var naming else { return }
-        let isSettled = naming.stored(by: voter, isQuorum: decides)
-        self.naming = naming
-        guard isSettled else { return }
-        actions.append(.saveClaim(naming.claim))
-        announce(naming.claim)
-    }
-
-    /// Tells learners that serve already of an id that is settled, with another UPTODATE.
-    package mutating func announce(_ claim: HistoryClaim) {
-        naming?.claim = claim
-        for slot in learners.indices where learners[slot].stage == .serving && learners[slot].knowsIDs {
-            send(QuorumPacket(.upToDate, data: claim.data).bytes, to: slot)
-        }
     }
 }

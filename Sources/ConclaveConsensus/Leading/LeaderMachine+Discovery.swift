@@ -12,30 +12,19 @@ extension LeaderMachine {
             confirm(now: now)
             return admitHeld(now: now)
         }
-        var server = info.serverID ?? ServerID(rawValue: -1)
-        if info.serverID == nil {
-            anonymousSerial -= 1
-            server = ServerID(rawValue: anonymousSerial)
-        } else if server == options.myID {
-            return drop(slot, .isMyself)
-        } else if info.configurationVersion > configuration.version {
+        let server = info.serverID ?? learners.takeAnonymousID()
+        if info.serverID == options.myID { return drop(slot, .isMyself) }
+        if info.serverID != nil, info.configurationVersion > quorum.configuration.version {
             return drop(slot, .configurationIsNewer(info.configurationVersion))
         }
-        let knowsEpochs = info.protocolVersion >= LearnerInfo.protocolVersion
-        if !knowsEpochs, !isObserver, isConnectedWithEpochs(server) {
+        let isBlind = info.protocolVersion < LearnerInfo.protocolVersion && !isObserver
+        if isBlind, learners.contains(where: { $0.serverID == server && $0.knowsEpochs && $0.isKnown }) {
             // One packet, sent blindly, must not cast doubt on what a follower has acknowledged.
             return drop(slot, .numberInUse(server))
         }
         let accepted = Int64(packet.zxid.rawValue >> 32)
         if phase == .gatheringEpochs, accepted >= Self.lastEpoch { return drop(slot, .epochIsUsedUp(accepted)) }
-        learners[slot].serverID = server
-        learners[slot].isObserver = isObserver
-        learners[slot].knowsEpochs = knowsEpochs
-        learners[slot].leaseMilliseconds = info.leaseMilliseconds
-        learners[slot].lastZxid = packet.zxid
-        learners[slot].stage = .introduced
-        // How long it takes until the epoch is ready is not the learner's fault.
-        learners[slot].deadline = .distantFuture
+        learners[slot].introduced(as: server, info, packet)
         guard phase == .gatheringEpochs else {
             if let voter = voter(slot), cannotFollow(voter, accepted: accepted, slot: slot) {
                 return stepDown("server \(voter) has promised epoch \(accepted) and cannot follow in \(epoch)")
@@ -43,11 +32,9 @@ extension LeaderMachine {
             return inform(slot, now: now)
         }
         // A stranger must not use up the numbers of epochs: one that has promised more than this leader offers goes away.
-        if configuration.member(server) != nil || pending?.configuration.member(server) != nil {
-            epoch = max(epoch, accepted + 1)
-        }
-        if let voter = voter(slot), !reported.contains(voter) { reported.append(voter) }
-        chooseEpoch(now: now)
+        if quorum.isMember(server) { epoch = max(epoch, accepted + 1) }
+        if let voter = voter(slot) { supporters.insert(voter) }
+        chooseEpoch()
     }
 
     /// Lets servers in that have lost data, once a quorum of the others has followed since they came. Otherwise a leader that
@@ -62,26 +49,17 @@ extension LeaderMachine {
         }
     }
 
-    private func isConnectedWithEpochs(_ server: ServerID) -> Bool {
-        learners.contains {
-            $0.serverID == server && $0.knowsEpochs && $0.stage > .connected && $0.stage < .closed
-        }
-    }
-
     /// Whether a voter has promised a later epoch to a leader that came to nothing. It will not follow in this one, so without
     /// another election the ensemble would be one server short for good. A voter that is connected has another epoch: whoever
     /// comes under its name besides does not disturb.
     private func cannotFollow(_ voter: ServerID, accepted: Int64, slot: Int) -> Bool {
         guard phase == .leading, accepted > epoch, accepted < Self.lastEpoch else { return false }
-        return !learners.indices.contains {
-            $0 != slot && learners[$0].serverID == voter && learners[$0].stage > .connected
-                && learners[$0].stage < .closed
-        }
+        return !learners.indices.contains { $0 != slot && learners[$0].serverID == voter && learners[$0].isKnown }
     }
 
     /// Fixes the epoch as soon as a quorum has reported; it is above everything any of them has promised.
-    mutating func chooseEpoch(now: Instant) {
-        guard phase == .gatheringEpochs, decides({ reported.contains($0) }) else { return }
+    mutating func chooseEpoch() {
+        guard phase == .gatheringEpochs, quorum.decides(supporters.contains) else { return }
         phase = .savingAcceptedEpoch
         actions.append(.saveAcceptedEpoch(epoch))
     }
@@ -91,11 +69,10 @@ extension LeaderMachine {
         guard phase == .savingAcceptedEpoch else { return }
         phase = .awaitingEpochAcks
         phaseDeadline = now.advanced(byMilliseconds: options.initMilliseconds)
-        epochAcks = [options.myID]
-        if options.reconfigEnabled, configuration.version == 0, pending == nil {
+        supporters = [options.myID]
+        if options.reconfigEnabled, quorum.configuration.version == 0, pending == nil {
             // From its first leader on, an ensemble's configuration takes precedence over any that was never in force.
-            pending = PendingConfiguration(
-                configuration: configuration.with(version: epochStart.rawValue), zxid: .zero)
+            quorum.propose(quorum.configuration.with(version: epochStart.rawValue), at: .zero)
         }
         for slot in learners.indices where learners[slot].stage == .introduced { inform(slot, now: now) }
         considerEpochAcks(now: now)
@@ -108,15 +85,13 @@ extension LeaderMachine {
         guard learners[slot].knowsEpochs else {
             // Its first packet said all that there is to know.
             let zxid = learners[slot].lastZxid
-            return acknowledgeEpoch(
-                AckEpoch(currentEpoch: zxid.rawValue >> 32), lastZxid: zxid, slot: slot, now: now)
+            return acknowledgeEpoch(AckEpoch(currentEpoch: zxid.rawValue >> 32), lastZxid: zxid, slot: slot, now: now)
         }
-        learners[slot].stage = .informed
-        learners[slot].deadline = now.advanced(byMilliseconds: options.initMilliseconds)
+        learners[slot].enter(.informed, now: now)
         var info = LeaderInfo(
             confirmsSessions: confirmsSessions, beatMilliseconds: Int32(clamping: options.beatMilliseconds))
         info.history = naming?.claim
-        send(QuorumPacket(.leaderInfo, zxid: epochStart, data: info.data).bytes, to: slot)
+        learners[slot].stream.send(QuorumPacket(.leaderInfo, zxid: epochStart, data: info.data).bytes, into: &actions)
     }
 
     /// ACKEPOCH: what the learner has.
@@ -125,20 +100,18 @@ extension LeaderMachine {
         if isOpen, let current = ack.currentEpoch {
             // A server that is about to join cannot be elected, and need not be: it does not know the change to be in force,
             // so whatever it has of this epoch was committed by the old voters, or not at all.
-            let isJoining = voter(slot).map { !configuration.isVoter($0) } ?? false
-            guard (current, isJoining ? .zero : lastZxid) <= (ownCurrentEpoch, ownLastZxid) else {
+            let isJoining = voter(slot).map { !quorum.configuration.isVoter($0) } ?? false
+            guard (current, isJoining ? .zero : lastZxid) <= own else {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
         }
         guard hear(ack.history, slot: slot) else { return }
         // A learner that has nothing to show does not support anybody's history.
-        if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot), !epochAcks.contains(voter)
-        {
-            epochAcks.append(voter)
+        if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
+            supporters.insert(voter)
         }
         learners[slot].lastZxid = lastZxid
-        learners[slot].stage = .epochAcknowledged
-        learners[slot].deadline = .distantFuture
+        learners[slot].enter(.epochAcknowledged, now: now)
         if isOpen {
             considerEpochAcks(now: now)
         } else if phase != .savingCurrentEpoch, !isAhead(slot) {
@@ -147,11 +120,12 @@ extension LeaderMachine {
     }
 
     private mutating func considerEpochAcks(now: Instant) {
-        guard phase == .awaitingEpochAcks, decides({ epochAcks.contains($0) }) else { return }
+        guard phase == .awaitingEpochAcks, quorum.decides(supporters.contains) else { return }
         // Servers that have lost their disks rely on it, and a leader that stood still has had no tick yet.
         guard now < phaseDeadline else { return stepDown(tooLate) }
         phase = .savingCurrentEpoch
-        proposeID()
+        naming?.propose(in: epoch, behind: own.lastZxid, by: options.myID, quorum: quorum)
+        if let naming { actions.append(.saveClaim(naming.claim)) }
         actions.append(.saveCurrentEpoch(epoch))
     }
 
@@ -160,10 +134,45 @@ extension LeaderMachine {
         guard phase == .savingCurrentEpoch else { return }
         phase = .awaitingAcks
         phaseDeadline = now.advanced(byMilliseconds: options.initMilliseconds)
-        newLeaderAcks = [options.myID]
+        supporters = [options.myID]
         countID(of: options.myID)
         for slot in learners.indices where learners[slot].stage == .epochAcknowledged { synchronise(slot, now: now) }
         considerActivation(now: now)
         sweep()
+    }
+
+    // MARK: The id of the history
+
+    /// Takes the claim in ACKEPOCH; `false` if the learner is sent away.
+    private mutating func hear(_ other: HistoryClaim?, slot: Int) -> Bool {
+        guard let other, let before = naming?.claim else { return true }
+        if let id = naming?.rival(in: other) {
+            drop(slot, .otherHistory(id))
+            return false
+        }
+        learners[slot].knowsIDs = true
+        guard let voter = voter(slot) else { return true }
+        if phase == .awaitingEpochAcks {
+            naming?.gather(other, from: voter)
+        } else if !isRelay, before.settledID == nil, other.settledID != nil {
+            announce(other)
+            actions.append(.saveClaim(other))
+        }
+        return true
+    }
+
+    /// A voter has the epoch on its disk, and the id with it.
+    mutating func countID(of voter: ServerID) {
+        guard !isRelay, naming?.stored(by: voter, quorum: quorum) == true, let naming else { return }
+        actions.append(.saveClaim(naming.claim))
+        announce(naming.claim)
+    }
+
+    /// Tells learners that serve already of an id that is settled, with another UPTODATE.
+    package mutating func announce(_ claim: HistoryClaim) {
+        naming?.claim = claim
+        for slot in learners.indices where learners[slot].stage == .serving && learners[slot].knowsIDs {
+            learners[slot].stream.send(QuorumPacket(.upToDate, data: claim.data).bytes, into: &actions)
+        }
     }
 }

@@ -11,12 +11,14 @@ extension LeaderMachine {
         if phase < .leading, now >= phaseDeadline { return stepDown(tooLate) }
         if now >= nextBeat { beat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
         guard phase != .steppedDown else { return }
-        if now >= confirmAt { pingAll(now: now) }
+        if now >= lease.nextPing { pingAll(now: now) }
         guard now >= nextPass else { return }
         // After a pause one pass is enough.
         nextPass = now.advanced(byMilliseconds: max(1, options.tickMilliseconds / 2))
         passes &+= 1
-        dropSilent(now: now)
+        for slot in learners.indices {
+            if let end = learners[slot].timeout(options, committed: tracker.lastCommitted, now: now) { drop(slot, end) }
+        }
         if phase == .leading || phase == .retiring { pingAll(now: now) }
         sweep()
         if !isRelay { checkQuorum(now: now) }
@@ -28,7 +30,7 @@ extension LeaderMachine {
     /// see ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
     package mutating func voterIsLooking(_ server: ServerID, roundTripMilliseconds: Int64 = 0, now: Instant) {
         let limit = options.maximumWaitForEpochMilliseconds
-        guard phase == .gatheringEpochs, server != options.myID, configuration.isVoter(server), limit >= 0,
+        guard phase == .gatheringEpochs, server != options.myID, quorum.configuration.isVoter(server), limit >= 0,
             now.milliseconds(since: started) - 3 * roundTripMilliseconds >= limit
         else { return }
         stepDown("server \(server) looks for a leader again")
@@ -45,48 +47,50 @@ extension LeaderMachine {
         return "\(missing) within \(options.initMilliseconds) ms"
     }
 
-    /// Ends connections on which nothing was heard for too long, or whose acknowledgements stay away.
-    private mutating func dropSilent(now: Instant) {
-        for slot in learners.indices where learners[slot].stage != .closed {
-            if now > learners[slot].deadline {
-                let limit =
-                    learners[slot].stage == .serving ? options.syncMilliseconds : options.initMilliseconds
-                drop(slot, .silent(milliseconds: limit))
-            } else if let oldest = learners[slot].oldestUnacknowledged,
-                now.milliseconds(since: oldest.sent) >= options.syncMilliseconds, !isReceiving(oldest, slot, now: now)
-            {
-                drop(slot, .slow(oldest.zxid))
-            }
-        }
+    private var nextBeat: Instant { phase >= .leading ? health.nextBeat : .distantFuture }
+
+    /// To be called before a tick.
+    /// - Parameter waitedMilliseconds: for how long the thread has waited for a processor so far; asked once for each beat.
+    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+        guard now >= nextBeat, let waited = waitedMilliseconds() else { return }
+        health.starvation.beat(now: now, waitedMilliseconds: waited)
     }
 
-    /// Whether a proposal is late because of the link: the learner gives signs of life, and the PINGs behind the proposal are as
-    /// late. If the others have committed without it, it has as long as for catching up.
-    private func isReceiving(_ proposal: (zxid: Zxid, sent: Instant), _ slot: Int, now: Instant) -> Bool {
-        guard options.beatMilliseconds > 0, learners[slot].leaseMilliseconds != nil,
-            learners[slot].silentBeats < EnsembleOptions.beatsPerTimeout,
-            learners[slot].followedAt ?? .start < proposal.sent.advanced(byMilliseconds: options.syncMilliseconds)
-        else { return false }
-        return proposal.zxid > lastCommitted || now.milliseconds(since: proposal.sent) < options.initMilliseconds
+    /// - Parameter limit: how many beats a fault may last.
+    private mutating func beat(now: Instant, limit: Int) {
+        health.beat(
+            synced: tracker.acknowledged(by: options.myID) ?? epochStart, committed: tracker.lastCommitted, now: now)
+        pingAll(now: now)
+        guard !isRelay else { return }
+        for slot in learners.indices { learners[slot].beat() }
+        let hearsQuorum = quorum.decidesWithLeader { learners.hasFollower($0) { $0.wasHeard(within: limit) } }
+        // If the others cannot do without this server, an election helps nobody.
+        guard isDispensable, let fault = health.fault(limit: limit, hearsQuorum: hearsQuorum) else { return }
+        actions += fault.isStarved ? [.starved, .standAside] : [.standAside]
+        stepDown(fault.reason)
     }
 
     mutating func pingAll(now: Instant) {
-        lastPing = now
-        confirmAt = nextRenewal(after: now)
-        let ping = QuorumPacket(.ping, zxid: lastProposed).bytes
-        for slot in learners.indices where learners[slot].isStreaming {
-            learners[slot].sentPing(now: now)
-            send(ping, to: slot)
+        lease.pinged(now: now)
+        let ping = QuorumPacket(.ping, zxid: tracker.lastProposed).bytes
+        for slot in learners.indices { learners[slot].ping(ping, now: now, into: &actions) }
+    }
+
+    mutating func answeredPing(_ slot: Int, now: Instant) {
+        let endsDoubt = learners[slot].answeredPing()
+        if voter(slot) != nil {
+            updateLease()
+            answerSyncs(askedThrough: leadsThrough)
+            admitHeld(now: now)
         }
+        guard endsDoubt else { return }
+        countAcknowledgement(slot)
+        commitAcknowledged(now: now)
     }
 
     /// Whether the others can go on without this server.
     package var isDispensable: Bool {
-        phase == .leading
-            && decides { server in
-                server != options.myID
-                    && learners.contains { $0.serverID == server && !$0.isObserver && $0.stage == .serving }
-            }
+        phase == .leading && quorum.decides { $0 != options.myID && learners.hasFollower($0) { $0.stage == .serving } }
     }
 
     /// Steps down if too few are left.
@@ -109,7 +113,7 @@ extension LeaderMachine {
             // Every second pass is a tick.
             if passes.isMultiple(of: 2), !isConnectedToQuorum { stepDown("quorum lost: too few followers are left") }
         case .retiring:
-            if !isConnectedToQuorum || now.milliseconds(since: retiredAt) >= options.syncMilliseconds {
+            if !isConnectedToQuorum || now >= phaseDeadline {
                 stepDown("another server leads under the new configuration")
             }
         }
@@ -118,21 +122,8 @@ extension LeaderMachine {
     /// Whether the voters that have acknowledged the epoch, and those that still may, decide. One that had promised the epoch
     /// before never will: its promise may have been to another leader.
     private var canGetEpochAcks: Bool {
-        decides { server in
-            epochAcks.contains(server)
-                || learners.contains {
-                    $0.serverID == server && !$0.isObserver && ($0.stage == .introduced || $0.stage == .informed)
-                }
-        }
+        quorum.decides { supporters.contains($0) || learners.hasFollower($0) { $0.isKnown && $0.stage <= .informed } }
     }
 
-    /// Whether voters with a connection that is alive, and this server, decide.
-    private var isConnectedToQuorum: Bool {
-        decides { server in
-            server == options.myID
-                || learners.contains {
-                    $0.serverID == server && !$0.isObserver && $0.stage > .connected && $0.stage < .closed
-                }
-        }
-    }
+    private var isConnectedToQuorum: Bool { quorum.decidesWithLeader { learners.hasFollower($0) { $0.isKnown } } }
 }

@@ -28,21 +28,10 @@ extension LeaderMachine {
     ///
     /// - Parameter leader: who leads under the configuration that the last of them brings into force; `nil` if it brings none.
     package mutating func relay(_ proposals: [Proposal], activating leader: ServerID?, now: Instant) {
-        guard phase == .leading else { return }
-        var informs = ByteWriter()
-        for (index, proposal) in proposals.enumerated() {
-            history.append(proposal)
-            lastProposed = proposal.zxid
-            lastCommitted = proposal.zxid
-            if let leader, index == proposals.count - 1 {
-                let data = Activation(leader: leader, body: proposal.body).data
-                QuorumPacket.encode(.informAndActivate, zxid: proposal.zxid, data: data, into: &informs)
-            } else {
-                QuorumPacket.encode(.inform, zxid: proposal.zxid, data: proposal.body, into: &informs)
-            }
-        }
-        guard informs.count > 0 else { return }
-        for slot in learners.indices where learners[slot].takesTraffic { inform(informs.bytes, slot, now: now) }
+        guard phase == .leading, let last = proposals.last else { return }
+        for proposal in proposals { history.append(proposal) }
+        tracker.skip(to: last.zxid)
+        learners.relay(proposals, activating: leader, now: now, into: &actions)
         for slot in learners.indices where learners[slot].stage == .epochAcknowledged && !isAhead(slot) {
             synchronise(slot, now: now)
         }
@@ -52,19 +41,19 @@ extension LeaderMachine {
     /// Whether an observer has heard from another server of transactions that have not come here yet. What was logged in this epoch
     /// will be committed as long as it lasts: the observer waits, instead of losing it.
     func isAhead(_ slot: Int) -> Bool {
-        isRelay && learners[slot].lastZxid > lastCommitted && learners[slot].lastZxid.epoch == epochStart.epoch
+        isRelay && learners[slot].lastZxid > tracker.lastCommitted && learners[slot].lastZxid.epoch == epochStart.epoch
     }
 
     /// The leader's answer to a sync that an observer has sent: it has everything that was committed before.
     package mutating func answerSync(on link: LinkID) {
-        guard let slot = slots[link], learners[slot].stage == .serving else { return }
-        send(Self.syncAnswer, to: slot)
+        guard let slot = learners.slot(of: link), learners[slot].stage == .serving else { return }
+        learners[slot].stream.send(ConnectedLearner.syncAnswer, into: &actions)
         sweep()
     }
 
     /// Another configuration is in force.
-    package mutating func adopted(_ next: EnsembleConfiguration) { configuration = next }
+    package mutating func adopted(_ next: EnsembleConfiguration) { quorum.install(next) }
 
     /// Whether a connection is one of this machine's.
-    package func serves(_ link: LinkID) -> Bool { slots[link] != nil }
+    package func serves(_ link: LinkID) -> Bool { learners.slot(of: link) != nil }
 }

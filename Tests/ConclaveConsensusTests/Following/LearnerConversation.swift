@@ -1,6 +1,7 @@
-import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
+
+@testable import ConclaveConsensus
 
 /// Plays leader, disk and clock for a learner: one call per event, and what the learner did as one word or two per
 /// action.
@@ -197,5 +198,17 @@ struct LearnerConversation {
         machine.savedCurrentEpoch(now: now)
         receive(.upToDate)
         _ = did()
+    }
+}
+
+extension LearnerMachine {
+    var configuration: EnsembleConfiguration { membership.configuration }
+    var committed: Zxid { backlog.committed }
+    var hasEnded: Bool { phase == .ended }
+
+    mutating func takeActions() -> [LearnerAction] {
+        var taken: [LearnerAction] = []
+        takeActions(into: &taken)
+        return taken
     }
 }

@@ -1,7 +1,8 @@
-import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 import Testing
+
+@testable import ConclaveConsensus
 
 /// A leader on a manual clock, with scripted learners.
 struct LeaderHarness {
@@ -205,4 +206,11 @@ struct Sent: Equatable, CustomStringConvertible {
             ]
         }
     }
+}
+
+extension LeaderMachine {
+    var configuration: EnsembleConfiguration { quorum.configuration }
+    var lastProposed: Zxid { tracker.lastProposed }
+    var lastCommitted: Zxid { tracker.lastCommitted }
+    var outstandingCount: Int { tracker.outstanding.count }
 }

@@ -211,20 +211,17 @@ struct LeaderReconfigurationTests {
         #expect(packets.last?.data == Array(try ensemble(voters: [1, 2, 3]).text.utf8))
     }
 
-    @Test("Whether a coming configuration has its quorum is known beforehand")
+    @Test("Only followers that have caught up count for the quorum of a coming configuration")
     func quorumOfComing() throws {
         var leader = try LeaderHarness(observers: [6])
         let links = leader.lead(with: [2])
         let observer = leader.join(6, observer: true)
         leader.ack(observer, zxid(1, 0))
-        #expect(leader.machine.hasQuorum(of: try ensemble(voters: [1, 2, 4])))
-        #expect(!leader.machine.hasQuorum(of: try ensemble(voters: [1, 4, 5])))
-        #expect(!leader.machine.hasQuorum(of: try ensemble(voters: [1, 5, 6])))
         let four = leader.join(4)
-        #expect(!leader.machine.hasQuorum(of: try ensemble(voters: [1, 4, 5])))
+        #expect(leader.machine.syncedServers == [1, 2])
         leader.ack(four, zxid(1, 0))
-        #expect(leader.machine.hasQuorum(of: try ensemble(voters: [1, 4, 5])))
+        #expect(leader.machine.syncedServers == [1, 2, 4])
         leader.close(links[0])
-        #expect(!leader.machine.hasQuorum(of: try ensemble(voters: [1, 2, 5])))
+        #expect(leader.machine.syncedServers == [1, 4])
     }
 }

@@ -1,7 +1,8 @@
-import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 import Testing
+
+@testable import ConclaveConsensus
 
 /// What learners are sent to catch up, and in which order: QuorumProtocol.md, section 7.2.
 struct LeaderSynchronisationTests {

@@ -12,8 +12,7 @@ import ConclaveWire
 /// ```
 ///
 /// A value without clock, socket or task. The driver reports what happened together with the moment, performs the
-/// actions in order and sends the output. Requests are numbered when they are submitted; answers to ordinary requests
-/// come in the order of sending, so that one queue serves for matching.
+/// actions in order and sends the output.
 ///
 /// What a lost connection does: requests that were sent fail with `connectionLoss`, their outcome unknown. Requests
 /// that were not sent wait for the next connection. Watches stay and are armed again before anything else is asked.
@@ -31,9 +30,6 @@ package struct SessionMachine: Sendable {
         case over(SessionEnd)
     }
 
-    /// How far the server has been asked for its ``PingConfirmation``, once on each connection.
-    enum Confirmation { case none, wanted, due, asked }
-
     let options: SessionOptions
     package let chroot: Chroot
 
@@ -41,28 +37,10 @@ package struct SessionMachine: Sendable {
     /// What users are told.
     package internal(set) var status = SessionStatus.connecting
     var actions: [SessionAction] = []
-    var journal = SessionJournal()
-
-    // Where to connect.
-    var hosts: HostList
-    var random: SeededRandom
-    var backOff = BackOff()
-    /// The present attempt is at the server that has just closed the connection.
-    var isReturning = false
-    /// Numbers attempts to resolve, so that late answers are known as such.
-    var attempt: UInt32 = 0
-    /// Numbers connections.
-    var link: UInt32 = 0
-    /// Addresses of the present host that have not been tried, as positions in the driver's list.
-    var addresses: [Int] = []
-    /// How long that list is, and the position of the present connection's address.
-    var addressCount = 0
-    var address = 0
+    var journal: SessionJournal
 
     // The session.
-    package internal(set) var identity: SessionIdentity
-    /// The shortest that a server has told for this session; what is asked for before that.
-    package internal(set) var timeoutMilliseconds: Int32
+    package internal(set) var identity: SessionIdentity { didSet { journal.session = identity.session } }
     /// The newest state that this client has heard of: it goes to no server that is behind it.
     package internal(set) var lastZxidSeen = Zxid.zero
     /// The newest state that an answer has shown. What has changed since, watches that are armed again must tell.
@@ -74,54 +52,33 @@ package struct SessionMachine: Sendable {
     var hold: HoldWindow
     /// The end of the hold window that has been reported.
     var lapseReported = Instant.start
-
-    // The connection.
-    var decoder: FrameDecoder
-    var output = ByteWriter()
-    var pings: [Instant] = []
-    /// Watches that are being armed again, as they were sent.
-    var rearming: [SetWatches] = []
-    var lastProofSentAt = Instant.start
-    var confirmation = Confirmation.none
-    var lastReceivedAt = Instant.start
-    var startedAt = Instant.start
-    /// When an established connection last brought something.
-    var lastHeardAt = Instant.start
-    var lostAt = Instant.start
-    var lossReason = ""
-    var isReadOnly = false
-    var probe = ReadOnlyProbe()
-    var hangs = HangDetector()
     /// Whether a server has answered a request or a ping of this session.
     var hasBeenAnswered = false
-    var login: PendingLogin?
-
-    // Requests.
-    var sent = SequenceRing<SentRequest>()
-    var queue = SequenceRing<QueuedRequest>()
-    var queuedBytes = 0
-    var nextRequest: UInt64 = 1
-    var xids = XidCounter()
-    var silentLimit = SilentLimit()
+    var requests: RequestPipeline
+    var watches: SessionWatches
     var authentication: Authentication
 
-    // Watches.
-    var watches = WatchRegistry()
-    var nextWatcher: UInt64 = 1
-    /// The longest request that arms them again; shorter after a server has refused one.
-    var watchChunkBytes: Int
+    // The connection.
+    var servers: ServerSelector
+    /// Numbers connections.
+    var link: UInt32 = 0
+    var decoder = FrameDecoder(maximumBytes: SessionMachine.handshakeBytes)
+    var login: PendingLogin?
+    var keepAlive: KeepAlive
+    var probe = ReadOnlyProbe()
+    var hangs = HangDetector()
 
     package init(_ options: SessionOptions, servers: ConnectString, seed: UInt64) {
         self.options = options
         chroot = servers.chroot
-        random = SeededRandom(seed: seed)
-        hosts = HostList(servers.hosts, using: &random)
+        self.servers = ServerSelector(servers.hosts, seed: seed)
         identity = options.resumed ?? .none
         hasSeenQuorum = options.resumed != nil
-        timeoutMilliseconds = options.timeoutMilliseconds
+        keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds)
         hold = HoldWindow(marginMilliseconds: options.holdMarginMilliseconds)
-        decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
-        watchChunkBytes = min(WatchChunks.defaultLimitBytes, options.maximumFrameBytes)
+        journal = SessionJournal(isKept: options.tellsEvents, session: options.resumed?.session ?? .none)
+        requests = RequestPipeline(options)
+        watches = SessionWatches(maximumFrameBytes: options.maximumFrameBytes)
         authentication = Authentication(options.credentials)
     }
 
@@ -142,19 +99,24 @@ package struct SessionMachine: Sendable {
     }
 
     /// Whether there is something to send on the present connection.
-    package var hasOutput: Bool { output.count > 0 }
+    package var hasOutput: Bool { requests.hasOutput }
 
-    /// Requests whose answers are awaited on the present connection.
-    package var sentCount: Int { sent.count }
+    /// Takes what has happened since the last call, in order. After the session's end nothing comes any more.
+    package mutating func takeEvents(now: Instant) -> [ClientEvent] { journal.take(holds: now < hold.validUntil) }
+
+    /// The shortest that a server has told for this session; what is asked for before that.
+    package var timeoutMilliseconds: Int32 { keepAlive.timeoutMilliseconds }
 
     /// The present connection.
     package var currentLink: UInt32 { link }
 
     /// Exchanges what is to be sent for an empty buffer, which is then filled.
     package mutating func takeOutput(into buffer: inout [UInt8]) {
-        askForConfirmation()
-        buffer.removeAll(keepingCapacity: true)
-        swap(&buffer, &output.bytes)
+        // The question goes behind everything else.
+        if isEstablished, keepAlive.takeConfirmationRequest() {
+            requests.write(xid: ReservedXid.confirmation, PingConfirmation.question)
+        }
+        requests.takeOutput(into: &buffer)
     }
 
     /// Whether the session is over, and why.
@@ -170,4 +132,7 @@ package struct SessionMachine: Sendable {
 
     /// How many watchers there are.
     package var watcherCount: Int { watches.count }
+
+    var isEstablished: Bool { if case .established = phase { true } else { false } }
+    var isReadOnly: Bool { if case .readOnly = status { true } else { false } }
 }

@@ -1,6 +1,7 @@
 import ConclaveCore
-import ConclaveSession
 import ConclaveWire
+
+@testable import ConclaveSession
 
 /// Plays driver and server for a session machine: one call per event, time as a number.
 struct Conversation {
@@ -224,4 +225,8 @@ extension SessionAction {
     }
 
     static func done(_ id: RequestID) -> SessionAction { .complete(id, .reply(.none)) }
+}
+
+extension SessionMachine {
+    var sentCount: Int { requests.sent.count }
 }

@@ -192,16 +192,15 @@ import Testing
         try talk.submit(.sync(path: "/c"))
     }
 
-    @Test("Numbers of requests start again at 1 after 2^31 - 2")
-    func wrap() throws {
-        var talk = try Conversation()
-        talk.machine.startNumbering(at: Int32.max - 2)
+    @Test("A write that the client refuses as too long does not put off the next ping")
+    func refusedWrite() throws {
+        var talk = try Conversation { $0.maximumFrameBytes = 100 }
         talk.establish()
-        for _ in 0..<4 { try talk.submit(.sync(path: "/")) }
-        let xids = talk.requests().map(\.xid)
-        #expect(xids == [Int32.max - 2, Int32.max - 1, 1, 2])
-        for xid in xids { talk.reply(xid, .path("/"), to: .sync) }
-        #expect(talk.actions().completions.count == 4)
+        talk.pass(1_999)
+        let write = ClientRequest.setData(path: "/a", data: Array(repeating: 0, count: 100), version: -1)
+        #expect(throws: RequestFailure.self) { try talk.submit(write) }
+        talk.pass(1)
+        #expect(talk.requests().map(\.xid) == [ReservedXid.ping])
     }
 
     @Test("A server that says the session has expired ends it; the request and all others hear so")

@@ -7,27 +7,26 @@ extension SessionMachine {
     /// Begins; called once.
     package mutating func start(now: Instant) {
         guard case .idle = phase else { return }
-        startedAt = now
+        keepAlive.beginSearch(now: now)
         beginAttempt(now: now)
     }
 
     /// Whether the addresses of that attempt are still awaited.
     package func isResolving(_ attempt: UInt32) -> Bool {
-        if case .resolving = phase { attempt == self.attempt } else { false }
+        if case .resolving = phase { attempt == servers.attempt } else { false }
     }
 
     /// The host of an attempt has so many addresses.
     package mutating func resolved(_ attempt: UInt32, addresses count: Int, now: Instant) {
-        guard attempt == self.attempt, case .resolving = phase else { return }
-        addressCount = max(count, 0)
-        addresses = (0..<addressCount).shuffled(using: &random)
+        guard isResolving(attempt) else { return }
+        servers.resolved(addresses: count)
         tryNextAddress(now: now)
     }
 
     /// The host of an attempt has no address.
     package mutating func resolutionFailed(_ attempt: UInt32, reason: String, now: Instant) {
-        guard attempt == self.attempt, case .resolving = phase else { return }
-        failed(reason)
+        guard isResolving(attempt) else { return }
+        journal.attemptFailed(at: servers.current, reason)
         attemptFailed(now: now)
     }
 
@@ -35,16 +34,13 @@ extension SessionMachine {
     package mutating func connected(_ link: UInt32, now: Instant) {
         guard link == self.link, case .connecting(let deadline) = phase else { return }
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
-        output.bytes.removeAll(keepingCapacity: true)
         login = nil
         if !hasSeenQuorum { identity = .none }
-        output.writeConnectFrame(
+        requests.beginConnection(
             ConnectRequest(
                 lastZxidSeen: lastZxidSeen,
                 timeoutMilliseconds: isTimeoutSettled ? timeoutMilliseconds : options.timeoutMilliseconds,
                 session: identity.session, password: identity.password, readOnly: options.allowsReadOnly))
-        lastProofSentAt = now
-        lastReceivedAt = max(lastReceivedAt, now)
         phase = .handshaking(sentAt: now, deadline: deadline)
     }
 
@@ -53,10 +49,10 @@ extension SessionMachine {
         guard link == self.link else { return }
         switch phase {
         case .connecting, .handshaking:
-            failed(reason)
+            journal.attemptFailed(at: servers.current, reason)
             tryNextAddress(now: now)
         case .established: lost(reason, byServer: true, now: now)
-        case .closing: end(SessionEnd(.closed, reason: "the client is closed"), disconnecting: false)
+        case .closing: end(.closedByClient, disconnecting: false)
         case .idle, .waiting, .resolving, .over: break
         }
     }
@@ -65,58 +61,44 @@ extension SessionMachine {
     package mutating func probed(_ host: HostAddress, hasQuorum: Bool, now: Instant) {
         guard case .established = phase, isReadOnly else { return }
         guard hasQuorum else { return probe.failed(now: now) }
-        hosts.prefer(host)
+        servers.prefer(host)
         breakConnection("changed to a server with a quorum", now: now)
     }
 
     // MARK: Attempts
 
-    /// One attempt may take the session's timeout divided by the number of servers, but at least 200 ms; a second as
-    /// long as there is no session that time could cost.
-    var attemptMilliseconds: Int64 {
-        let share = max(Int64(timeoutMilliseconds) / Int64(hosts.count), wasEstablished ? 200 : 1_000)
-        return isReturning ? min(share, Self.returnMilliseconds) : share
+    private func attemptDeadline(now: Instant) -> Instant {
+        servers.deadline(timeoutMilliseconds: timeoutMilliseconds, hasSession: wasEstablished, now: now)
     }
 
-    /// For the server that has just closed the connection: its machine may be about to go silent.
-    private static let returnMilliseconds: Int64 = 500
-
     mutating func beginAttempt(now: Instant) {
-        attempt &+= 1
-        phase = .resolving(deadline: now.advanced(byMilliseconds: attemptMilliseconds))
-        let host = hosts.takeNext(isFirstRound: !hasTriedAllHosts, now: now)
-        tell(.connecting, host)
-        actions.append(.resolve(attempt: attempt, host))
+        phase = .resolving(deadline: attemptDeadline(now: now))
+        let host = servers.nextHost(now: now)
+        journal.record(.connecting, host)
+        actions.append(.resolve(attempt: servers.attempt, host))
     }
 
     mutating func tryNextAddress(now: Instant) {
-        guard let address = addresses.popLast() else { return attemptFailed(now: now) }
+        guard let address = servers.nextAddress() else { return attemptFailed(now: now) }
         link &+= 1
-        phase = .connecting(deadline: now.advanced(byMilliseconds: attemptMilliseconds))
-        self.address = address
+        phase = .connecting(deadline: attemptDeadline(now: now))
         actions.append(.connect(link: link, address: address))
-        watchForHang(now: now)
+        hangs.dialled(others: servers.alternativeCount, now: now)
     }
 
     mutating func attemptFailed(now: Instant) {
         hangs.stop()
-        // The first round through all servers begins behind that attempt.
-        if !isReturning { backOff.failed() }
-        isReturning = false
-        silentLimit.serversWereAway()
+        servers.attemptFailed()
+        requests.silentLimit.serversWereAway()
         waitOrBegin(now: now)
     }
 
     /// Whether each server has failed once since the last connection, or since the start.
-    package var hasTriedAllHosts: Bool { backOff.failures >= hosts.count }
+    package var hasTriedAllHosts: Bool { servers.hasTriedAll }
 
     mutating func waitOrBegin(now: Instant) {
-        let delay = backOff.delay(hosts: hosts.count, using: &random)
-        if delay > 0 {
-            phase = .waiting(until: now.advanced(byMilliseconds: delay))
-        } else {
-            beginAttempt(now: now)
-        }
+        let delay = servers.nextDelayMilliseconds()
+        if delay > 0 { phase = .waiting(until: now.advanced(byMilliseconds: delay)) } else { beginAttempt(now: now) }
     }
 
     // MARK: The handshake
@@ -128,12 +110,12 @@ extension SessionMachine {
     mutating func handshakeAnswered(_ response: ConnectResponse, sentAt: Instant, now: Instant) {
         guard response.timeoutMilliseconds > 0 else {
             let reason = "the server says that session \(identity.session) has expired"
-            return end(SessionEnd(.expired, reason: reason), disconnecting: true)
+            return end(SessionEnd(.expired, reason: reason))
         }
         guard identity.session == .none || identity.session == response.session else {
             // Never a new session in silence.
             let reason = "the server offers another session than \(identity.session)"
-            return end(SessionEnd(.expired, reason: reason), disconnecting: true)
+            return end(SessionEnd(.expired, reason: reason))
         }
         guard response.readOnly != true || options.allowsReadOnly else {
             return breakHandshake("the server is read-only", now: now)
@@ -149,50 +131,43 @@ extension SessionMachine {
         let readOnly = response.readOnly ?? false
         identity = SessionIdentity(session: response.session, password: response.password)
         // Servers of Apache and of earlier releases negotiate anew, but their next leader goes back to the first timeout.
-        timeoutMilliseconds =
+        keepAlive.timeoutMilliseconds =
             isTimeoutSettled ? min(timeoutMilliseconds, response.timeoutMilliseconds) : response.timeoutMilliseconds
         hold.connected(timeoutMilliseconds: timeoutMilliseconds)
-        isReadOnly = readOnly
         hangs.established(askedAt: sentAt, now: now)
-        hosts.trustCurrent()
+        servers.established()
         phase = .established(since: now)
         decoder.maximumBytes = options.maximumAnswerBytes
-        addresses = []
         if readOnly {
             become(.readOnly)
             probe.start(now: now)
         } else {
             hold.proved(sentAt: sentAt)
-            if hold.asksForConfirmation { confirmation = .wanted }
             become(wasEstablished && hasSeenQuorum ? .reconnected : .connected)
             hasSeenQuorum = true
         }
         wasEstablished = true
-        lastHeardAt = now
+        journal.established(status, at: servers.current)
+        keepAlive.established(wantsConfirmation: !readOnly && hold.asksForConfirmation, now: now)
         greet(now: now)
     }
 
     /// Credentials first, then the watches, then what has waited: nothing runs with fewer rights or misses an event.
     private mutating func greet(now: Instant) {
         for credential in authentication.sendAll() { writeAuthentication(credential) }
-        for chunk in watches.rearm(since: lastZxidAnswered, limitBytes: watchChunkBytes) { arm(chunk) }
-        lastProofSentAt = now
-        sendQueue(now: now)
+        for chunk in watches.rearm(since: lastZxidAnswered) { arm(chunk) }
+        while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest, now: now) }
     }
 
     /// Has the server arm watches again.
-    mutating func arm(_ chunk: SetWatches) {
-        output.writeRequestFrame(xid: ReservedXid.setWatches, .setWatches(chunk))
-        rearming.append(chunk)
-    }
+    mutating func arm(_ chunk: SetWatches) { requests.write(xid: ReservedXid.setWatches, .setWatches(chunk)) }
 
     mutating func writeAuthentication(_ credential: SessionCredential) {
-        output.writeRequestFrame(
-            xid: ReservedXid.auth, .auth(scheme: credential.scheme, credential: credential.secret))
+        requests.write(xid: ReservedXid.auth, .auth(scheme: credential.scheme, credential: credential.secret))
     }
 
     mutating func breakHandshake(_ reason: String, now: Instant) {
-        failed(reason)
+        journal.attemptFailed(at: servers.current, reason)
         actions.append(.disconnect(link: link))
         tryNextAddress(now: now)
     }
@@ -202,61 +177,38 @@ extension SessionMachine {
     /// Gives the connection up.
     mutating func breakConnection(_ reason: String, now: Instant) {
         actions.append(.disconnect(link: link))
-        if case .closing = phase {
-            return end(SessionEnd(.closed, reason: "the client is closed"), disconnecting: false)
-        }
-        lost(reason, now: now)
+        if case .closing = phase { end(.closedByClient, disconnecting: false) } else { lost(reason, now: now) }
     }
 
     /// An established connection is gone.
     ///
     /// - Parameter byServer: the server has closed it, perhaps because it takes no request of that length.
     mutating func lost(_ reason: String, byServer: Bool = false, now: Instant) {
-        if case .established(let since) = phase { backOff.lost(after: now.milliseconds(since: since)) }
+        guard case .established(let since) = phase else { return }
         // Conclave's servers close their connections when their leader is gone, and let clients wait for the next. Another server
         // of the list may be that leader, and hang.
-        isReturning = byServer && hold.isConfirming && backOff.failures == 0 && hosts.count > 1
-        if isReturning { hosts.prefer(hosts.current) }
-        lostAt = now
-        lossReason = reason
-        let limit = options.requestTimeoutMilliseconds
-        // The server reads the watches first: the requests behind them are under no suspicion.
-        let wasArming = !rearming.isEmpty
-        let silentLimit: SilentLimit? = byServer && !wasArming ? self.silentLimit : nil
+        servers.lost(afterMilliseconds: now.milliseconds(since: since), mayReturn: byServer && hold.isConfirming)
+        keepAlive.beginSearch(now: now)
         clearConnection()
         become(.suspended)
-        var longest: (bytes: Int, sentAt: Instant)?
-        failSent { request in
-            let isOverdue = limit.map { now.milliseconds(since: request.sentAt) >= $0 } ?? false
-            let code = isOverdue ? ZooKeeperError.Code.requestTimeout : .connectionLoss
-            guard silentLimit?.isSuspicious(request.bytes, sentAt: request.sentAt, now: now) == true else {
-                return RequestFailure(code, wasSent: true, reason: reason)
-            }
-            if request.bytes > longest?.bytes ?? 0 { longest = (request.bytes, request.sentAt) }
-            return RequestFailure(code, wasSent: true, reason: "\(reason) (\(TooLong.perhaps(request.bytes)))")
-        }
-        if let longest { self.silentLimit.closed(on: longest.bytes, sentAt: longest.sentAt, now: now) }
-        if byServer, wasArming { watchChunkBytes = max(watchChunkBytes / 2, WatchChunks.shortestBytes) }
-        watches.connectionLost()
-        if addresses.isEmpty { waitOrBegin(now: now) } else { tryNextAddress(now: now) }
+        journal.connectionLost(reason)
+        // The server reads the watches first: the requests behind them are under no suspicion.
+        requests.connectionLost(reason, suspectsLength: byServer && !watches.isRearming, now: now, into: &actions)
+        watches.connectionLost(byServer: byServer)
+        if servers.hasAddressesLeft { tryNextAddress(now: now) } else { waitOrBegin(now: now) }
     }
 
     private mutating func clearConnection() {
         // A new number, so that late news of the old connection are known as such.
         link &+= 1
-        output.bytes.removeAll(keepingCapacity: true)
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
-        pings = []
-        rearming = []
-        isReadOnly = false
-        confirmation = .none
         probe.stop()
         hangs.stop()
         authentication.connectionLost()
     }
 
     /// The session is over: everybody hears of it, once.
-    mutating func end(_ end: SessionEnd, disconnecting: Bool) {
+    mutating func end(_ end: SessionEnd, disconnecting: Bool = true) {
         if case .over = phase { return }
         switch phase {
         case .connecting, .handshaking, .established, .closing:
@@ -267,18 +219,14 @@ extension SessionMachine {
         clearConnection()
         hold.end()
         become(.over(end))
-        failSent { _ in RequestFailure(end.code, wasSent: true, reason: end.reason) }
-        failQueue(RequestFailure(end.code, wasSent: false, reason: end.reason))
-        for waiter in authentication.takeWaiters() {
-            actions.append(.complete(waiter, .failed(RequestFailure(end.code, wasSent: false, reason: end.reason))))
-        }
+        journal.ended(end)
+        requests.failAll(end, into: &actions)
+        actions += authentication.takeWaiters().map { .complete($0, .failed(end.failure(wasSent: false))) }
         for watcher in watches.removeAll() { actions.append(.endWatch(watcher, end.code)) }
     }
 
     private mutating func become(_ new: SessionStatus) {
-        guard status != new else { return }
         status = new
         actions.append(.changed(new))
-        tell(new)
     }
 }

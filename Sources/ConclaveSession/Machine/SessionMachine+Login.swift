@@ -68,21 +68,21 @@ extension SessionMachine {
         let reason =
             "the server takes no session without authentication: it wants a certificate (options.tls, --tls-cert), "
             + "or SASL or a digest (options.credentials, --auth)"
-        end(SessionEnd(.authenticationFailed, reason: reason), disconnecting: true)
+        end(SessionEnd(.authenticationFailed, reason: reason))
     }
 
     private mutating func askKerberos(_ token: [UInt8]) {
         login?.xid = nil
-        actions.append(.kerberos(link: link, host: hosts.current.host, token: token))
+        actions.append(.kerberos(link: link, host: servers.current.host, token: token))
     }
 
     private mutating func sendToken(_ token: [UInt8]) {
-        let xid = xids.take()
+        let xid = requests.takeXid()
         login?.xid = xid
-        output.writeRequestFrame(xid: xid, .sasl(token: token))
+        requests.write(xid: xid, .sasl(token: token))
     }
 
     private mutating func failLogin(_ reason: String) {
-        end(SessionEnd(.authenticationFailed, reason: "SASL with \(hosts.current): \(reason)"), disconnecting: true)
+        end(SessionEnd(.authenticationFailed, reason: "SASL with \(servers.current): \(reason)"))
     }
 }

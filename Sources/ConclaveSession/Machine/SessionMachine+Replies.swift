@@ -8,10 +8,7 @@ extension SessionMachine {
         hangs.heard(now: now)
         decoder.append(bytes)
         // A heartbeat shows that the server runs, not that it gets anywhere: one that answers nothing else is given up as before.
-        if !isHeartbeat(bytes) {
-            lastReceivedAt = now
-            if case .established = phase { lastHeardAt = now }
-        }
+        if !isHeartbeat(bytes) { keepAlive.received(isEstablished: isEstablished, now: now) }
         // A frame may end the connection, and with it the rest of the bytes.
         while link == self.link, isListening, takeFrame(now: now) {}
         decoder.releaseLongBuffer()
@@ -102,11 +99,9 @@ extension SessionMachine {
     // MARK: Ordinary answers
 
     /// - Parameter tooLong: the length of an answer of which only the header was read.
-    private mutating func answered(
-        _ header: ReplyHeader, _ reader: inout ByteReader, tooLong: Int?, now: Instant
-    ) {
-        guard sent.first?.xid == header.xid, let request = sent.popFirst() else {
-            let expected = sent.first.map { String($0.xid) } ?? "none"
+    private mutating func answered(_ header: ReplyHeader, _ reader: inout ByteReader, tooLong: Int?, now: Instant) {
+        guard let request = requests.match(xid: header.xid) else {
+            let expected = requests.sent.first.map { String($0.xid) } ?? "none"
             return breakConnection("reply out of order: found xid \(header.xid), expected \(expected)", now: now)
         }
         saw(header.zxid)
@@ -115,84 +110,43 @@ extension SessionMachine {
         if header.error == .badArguments, let refusal = SizeRefusal(header, reader) {
             return refused(request, refusal, now: now)
         }
-        silentLimit.answered(request.bytes)
+        requests.silentLimit.answered(request.bytes)
         if !isReadOnly, request.operation.reachesLeader { hold.answered(sentAt: request.sentAt, now: now) }
         if let interest = request.interest {
             settle(interest, header.error, isWanted: request.purpose == .caller && tooLong == nil, now: now)
         }
         switch request.purpose {
         case .nobody: break
-        case .nextRead: if header.error != .ok { refuseNextRead(header.error) }
+        case .nextRead: if header.error != .ok { requests.refuseNextRead(header.error, into: &actions) }
         case .caller:
             if let tooLong, header.error == .ok {
-                fail(request, RequestFailure(tooLong: TooLong.answer(tooLong, limit: options.maximumAnswerBytes)))
+                let reason = TooLong.answer(tooLong, limit: options.maximumAnswerBytes)
+                requests.fail(request, RequestFailure(tooLong: reason), into: &actions)
             } else {
-                complete(request, header, &reader)
+                actions.append(request.completion(header, &reader))
             }
         case .removal(let path, let removal):
             if header.error == .ok {
                 for watcher in watches.removed(removal, at: path) { actions.append(.endWatch(watcher, .noWatcher)) }
             }
-            complete(request, header, &reader)
-        case .close: return end(SessionEnd(.closed, reason: "the client is closed"), disconnecting: true)
+            actions.append(request.completion(header, &reader))
+        case .close: return end(.closedByClient)
         }
-        switch header.error {
-        case .sessionExpired:
-            end(SessionEnd(.expired, reason: "the server says that the session has expired"), disconnecting: true)
-        case .saslRequired: identityDemanded()
-        default: break
-        }
-    }
-
-    /// What the read is answered with may be old: nobody is to see it.
-    private mutating func refuseNextRead(_ code: ZooKeeperError.Code) {
-        guard let read = sent.first, read.purpose == .caller else { return }
-        _ = sent.update(read.number) { $0.purpose = .nobody }
-        actions.append(.complete(RequestID(rawValue: read.number), .refused(code)))
+        if header.error == .sessionExpired { end(.expiredAtServer) }
+        if header.error == .saslRequired { identityDemanded() }
     }
 
     /// The server has read no more than the length of a request. The connection goes on.
     private mutating func refused(_ request: SentRequest, _ refusal: SizeRefusal, now: Instant) {
         if let interest = request.interest { settle(interest, .badArguments, isWanted: false, now: now) }
-        // Its leader has not heard of the session by it: a ping makes up for that at once.
-        if request.operation.reachesLeader { lastProofSentAt = now.advanced(byMilliseconds: -pingMilliseconds) }
-        fail(request, RequestFailure(tooLong: TooLong.forServer(refusal, sentBytes: request.bytes)))
+        if request.operation.reachesLeader { keepAlive.proofRefused(now: now) }
+        let failure = RequestFailure(tooLong: TooLong.forServer(refusal, sentBytes: request.bytes))
+        requests.fail(request, failure, into: &actions)
     }
 
-    private mutating func fail(_ request: SentRequest, _ failure: RequestFailure) {
-        switch request.purpose {
-        case .caller, .removal: actions.append(.complete(RequestID(rawValue: request.number), .failed(failure)))
-        case .nextRead: refuseNextRead(failure.code)
-        case .nobody, .close: break
-        }
-    }
-
-    private mutating func complete(_ request: SentRequest, _ header: ReplyHeader, _ reader: inout ByteReader) {
-        let outcome: RequestOutcome
-        if header.error != .ok {
-            outcome = .refused(header.error)
-        } else {
-            do throws(DecodingError) {
-                outcome = .reply(try ReplyBody.decode(for: request.operation, from: &reader))
-            } catch {
-                // The frame was whole, so that the next answer can be found: only this one is lost.
-                let reason = "the answer cannot be read: \(error)"
-                outcome = .failed(RequestFailure(.marshallingError, wasSent: true, reason: reason))
-            }
-        }
-        actions.append(.complete(RequestID(rawValue: request.number), outcome))
-    }
-
-    private mutating func settle(
-        _ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool, now: Instant
-    ) {
-        switch (interest.kind, error) {
-        // The node is there: from now on the watch is one of its data.
-        case (.existence, .ok): watches.armed(interest, as: .data, isWanted: isWanted)
-        case (.existence, .noNode): watches.armed(interest, as: .existence, isWanted: isWanted)
-        case (_, .ok): watches.armed(interest, as: interest.kind, isWanted: isWanted)
-        default: watches.forget(interest)
-        }
+    private mutating func settle(_ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool, now: Instant)
+    {
+        watches.answered(interest, error, isWanted: isWanted)
         if let unwanted = watches.takeUnwanted(at: interest.path) { removeAtServer(unwanted, now: now) }
     }
 
@@ -218,24 +172,18 @@ extension SessionMachine {
     }
 
     private mutating func pingAnswered(_ header: ReplyHeader, now: Instant) {
-        guard !pings.isEmpty else { return breakConnection("unexpected ping reply", now: now) }
-        let sentAt = pings.removeFirst()
+        guard let sentAt = keepAlive.pingAnswered() else { return breakConnection("unexpected ping reply", now: now) }
         hasBeenAnswered = true
         // An answer proves nothing if it says that the session is ending.
-        guard header.error == .ok else {
-            guard header.error == .sessionExpired else { return }
-            let reason = "the server says that the session has expired"
-            return end(SessionEnd(.expired, reason: reason), disconnecting: true)
-        }
-        if !isReadOnly { hold.answered(sentAt: sentAt, now: now) }
+        if header.error == .sessionExpired { end(.expiredAtServer) }
+        if header.error == .ok, !isReadOnly { hold.answered(sentAt: sentAt, now: now) }
     }
 
     /// Whatever else a server says to the question, it does not confirm pings.
     private mutating func confirmationAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
-        guard confirmation == .asked else {
+        guard keepAlive.confirmationAnswered() else {
             return breakConnection("unexpected reply: no such request is pending", now: now)
         }
-        confirmation = .none
         if PingConfirmation.isGiven(header, body) { hold.confirmed() }
     }
 
@@ -250,23 +198,23 @@ extension SessionMachine {
                 let outcome = refusal.map { RequestOutcome.failed(RequestFailure(tooLong: $0, .authenticationFailed)) }
                 actions.append(.complete(waiter, outcome ?? .refused(.authenticationFailed)))
             }
-            return end(SessionEnd(.authenticationFailed, reason: reason), disconnecting: true)
+            return end(SessionEnd(.authenticationFailed, reason: reason))
         }
         if let waiter = answer.waiter { actions.append(.complete(waiter, .reply(.none))) }
     }
 
     private mutating func setWatchesAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
-        guard !rearming.isEmpty else { return breakConnection("unexpected setWatches reply", now: now) }
-        let chunk = rearming.removeFirst()
+        guard let chunk = watches.rearmAnswered() else {
+            return breakConnection("unexpected setWatches reply", now: now)
+        }
         saw(header.zxid)
         if header.error == .ok { return }
         guard let refusal = SizeRefusal(header, body), refusal.limit < chunk.frameBytes else {
             return breakConnection("the server did not arm the watches again (\(header.error))", now: now)
         }
         // With the zxid of the first attempt: the server fires what has changed since.
-        watchChunkBytes = min(watchChunkBytes, refusal.limit)
-        let (requests, gone) = watches.divide(chunk, limitBytes: refusal.limit)
-        for request in requests { arm(request) }
+        let (parts, gone) = watches.divide(chunk, limitBytes: refusal.limit)
+        for part in parts { arm(part) }
         for watcher in gone { actions.append(.endWatch(watcher, .badArguments)) }
     }
 }

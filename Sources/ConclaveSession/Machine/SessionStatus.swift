@@ -34,6 +34,9 @@ package struct SessionEnd: Error, Equatable, Sendable {
         self.reason = reason
     }
 
+    static let closedByClient = SessionEnd(.closed, reason: "the client is closed")
+    static let expiredAtServer = SessionEnd(.expired, reason: "the server says that the session has expired")
+
     /// What every later request fails with.
     package var code: ZooKeeperError.Code {
         switch cause {
@@ -43,4 +46,6 @@ package struct SessionEnd: Error, Equatable, Sendable {
         case .unreachable: .unreachable
         }
     }
+
+    func failure(wasSent: Bool) -> RequestFailure { RequestFailure(code, wasSent: wasSent, reason: reason) }
 }

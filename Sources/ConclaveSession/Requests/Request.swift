@@ -74,6 +74,26 @@ struct SentRequest: Sendable, SequenceNumbered {
     var purpose: Purpose
     /// The watch that the answer arms.
     var interest: WatchInterest?
+
+    var waiter: RequestID? {
+        switch purpose {
+        case .caller, .removal: RequestID(rawValue: number)
+        case .nobody, .nextRead, .close: nil
+        }
+    }
+
+    /// What its caller is told of an answer.
+    func completion(_ header: ReplyHeader, _ reader: inout ByteReader) -> SessionAction {
+        let id = RequestID(rawValue: number)
+        guard header.error == .ok else { return .complete(id, .refused(header.error)) }
+        do throws(DecodingError) {
+            return .complete(id, .reply(try ReplyBody.decode(for: operation, from: &reader)))
+        } catch {
+            // The frame was whole, so that the next answer can be found: only this one is lost.
+            let reason = "the answer cannot be read: \(error)"
+            return .complete(id, .failed(RequestFailure(.marshallingError, wasSent: true, reason: reason)))
+        }
+    }
 }
 
 /// A request that waits for a connection.

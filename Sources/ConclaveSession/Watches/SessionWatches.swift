@@ -5,16 +5,27 @@ import ConclaveWire
 ///
 /// A watcher enters when the answer to its request arrives, never before: a lost answer leaves nothing behind. Paths
 /// are the server's, with the chroot.
-package struct WatchRegistry: Sendable {
+struct SessionWatches: Sendable {
     private var paths: [NodePath: PathWatches] = [:]
     private var homes: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
     /// How many recursive watchers there are; without any, events need no look at the paths above them.
     private var recursiveCount = 0
+    private var lastID: UInt64 = 0
+    /// Requests that arm watches again and are not answered yet, as they were sent.
+    private var rearming: [SetWatches] = []
+    /// The longest such request; shorter after a server has refused one.
+    private var chunkBytes: Int
 
-    package init() {}
+    init(maximumFrameBytes: Int) { chunkBytes = min(WatchChunks.defaultLimitBytes, maximumFrameBytes) }
 
     /// How many watchers there are.
-    package var count: Int { homes.count }
+    var count: Int { homes.count }
+    var isRearming: Bool { !rearming.isEmpty }
+
+    mutating func takeID() -> WatcherID {
+        lastID &+= 1
+        return WatcherID(rawValue: lastID)
+    }
 
     // MARK: Requests
 
@@ -23,10 +34,13 @@ package struct WatchRegistry: Sendable {
         paths[interest.path, default: PathWatches()].coming[interest.kind] += 1
     }
 
-    /// The request armed its watch, which as `kind` says may be another than was asked for.
+    /// The request was answered.
     ///
     /// - Parameter isWanted: false if the caller has gone meanwhile: then nobody is entered.
-    mutating func armed(_ interest: WatchInterest, as kind: WatcherKind, isWanted: Bool) {
+    mutating func answered(_ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool) {
+        guard error == .ok || (interest.kind == .existence && error == .noNode) else { return forget(interest) }
+        // If the node is there, the watch is one of its data from now on.
+        let kind = interest.kind == .existence && error == .ok ? .data : interest.kind
         paths[interest.path, default: PathWatches()].armed.insert(PathWatches.Armed(kind))
         forget(interest)
         guard isWanted else { return }
@@ -35,8 +49,7 @@ package struct WatchRegistry: Sendable {
         if kind == .recursive { recursiveCount += 1 }
     }
 
-    /// The request armed nothing.
-    mutating func forget(_ interest: WatchInterest) {
+    private mutating func forget(_ interest: WatchInterest) {
         guard var entry = paths[interest.path] else { return }
         entry.coming[interest.kind] = max(entry.coming[interest.kind] - 1, 0)
         paths[interest.path] = entry.isIdle ? nil : entry
@@ -130,14 +143,16 @@ package struct WatchRegistry: Sendable {
     /// Everybody leaves.
     mutating func removeAll() -> [WatcherID] {
         let all = homes.keys.sorted()
-        self = WatchRegistry()
+        (paths, homes, recursiveCount, rearming) = ([:], [:], 0, [])
         return all
     }
 
     // MARK: Connections
 
     /// The connection is gone, and with it everything that the server had armed and every request on its way.
-    mutating func connectionLost() {
+    mutating func connectionLost(byServer: Bool) {
+        if byServer, isRearming { chunkBytes = max(chunkBytes / 2, WatchChunks.shortestBytes) }
+        rearming = []
         for index in paths.values.indices {
             paths.values[index].armed = []
             paths.values[index].coming = PathWatches.Coming()
@@ -145,13 +160,13 @@ package struct WatchRegistry: Sendable {
         paths = paths.filter { !$0.value.isIdle }
     }
 
-    /// What a new connection must arm, cut into requests of at most `limitBytes` each; from now on the server is taken to
+    /// What a new connection must arm, cut into requests of limited length; from now on the server is taken to
     /// have it armed.
     ///
     /// A path whose data somebody watches and whose existence somebody else does goes into both lists: the server fires
     /// at most one of them.
-    mutating func rearm(since zxid: Zxid, limitBytes: Int) -> [SetWatches] {
-        var chunks = WatchChunks(since: zxid, limitBytes: limitBytes)
+    mutating func rearm(since zxid: Zxid) -> [SetWatches] {
+        var chunks = WatchChunks(since: zxid, limitBytes: chunkBytes)
         for path in paths.keys.sorted() {
             guard var entry = paths[path] else { continue }
             for kind in WatcherKind.inOrder where !entry[kind].isEmpty {
@@ -160,8 +175,12 @@ package struct WatchRegistry: Sendable {
             }
             paths[path] = entry
         }
-        return chunks.requests
+        rearming = chunks.requests
+        return rearming
     }
+
+    /// - Returns: the request that is answered; `nil` if none was sent.
+    mutating func rearmAnswered() -> SetWatches? { isRearming ? rearming.removeFirst() : nil }
 
     /// Cuts a request that was too long for the server into shorter ones, without what nobody wants any more.
     ///
@@ -178,6 +197,8 @@ package struct WatchRegistry: Sendable {
                 }
             }
         }
+        chunkBytes = min(chunkBytes, limitBytes)
+        rearming += chunks.requests
         return (chunks.requests, gone)
     }
 }

@@ -1,0 +1,89 @@
+import ConclaveCore
+
+/// The timers that follow from a session's timeout: when to ping, when to give up a connection, and when the session.
+struct KeepAlive: Sendable {
+    /// How far the server has been asked for its ``PingConfirmation``, once on each connection.
+    private enum Confirmation { case none, wanted, due, asked }
+
+    /// More pings than this are never open at once.
+    private static var pingLimit: Int { 8 }
+
+    var timeoutMilliseconds: Int32
+    /// When the unanswered pings were sent.
+    private var pings: [Instant] = []
+    private var confirmation = Confirmation.none
+    private var lastProofSentAt = Instant.start
+    private var lastReceivedAt = Instant.start
+    /// When an established connection last brought something.
+    private(set) var lastHeardAt = Instant.start
+    /// When the search for a server began: at the start, or with the loss of a connection.
+    private(set) var searchBegan = Instant.start
+
+    init(timeoutMilliseconds: Int32) { self.timeoutMilliseconds = timeoutMilliseconds }
+
+    /// After so long without a byte the connection is given up: two thirds of the timeout, so that a third is left to
+    /// find another server.
+    var readTimeoutMilliseconds: Int64 { Int64(timeoutMilliseconds) * 2 / 3 }
+
+    /// After so long without sending what proves the session a ping goes out: a third of the timeout, a second earlier where that is more than
+    /// a second, at the latest after ten seconds.
+    private var pingMilliseconds: Int64 {
+        let third = Int64(timeoutMilliseconds) / 3
+        return min(third <= 1_000 ? max(third, 1) : max(third - 1_000, 1_000), 10_000)
+    }
+
+    /// After so long without contact a session is taken for expired although no server said so: the server's own limit
+    /// and a third for the search. A loss that came late leaves at least the time that a loss by silence would.
+    var expiry: Instant {
+        let silence = lastHeardAt.advanced(byMilliseconds: Int64(timeoutMilliseconds) * 4 / 3)
+        return max(silence, searchBegan.advanced(byMilliseconds: readTimeoutMilliseconds))
+    }
+
+    var readDeadline: Instant { lastReceivedAt.advanced(byMilliseconds: readTimeoutMilliseconds) }
+
+    var pingDeadline: Instant {
+        pings.count < Self.pingLimit ? lastProofSentAt.advanced(byMilliseconds: pingMilliseconds) : .distantFuture
+    }
+
+    var awaitsPing: Bool { !pings.isEmpty }
+
+    mutating func beginSearch(now: Instant) { (searchBegan, pings, confirmation) = (now, [], .none) }
+
+    mutating func established(wantsConfirmation: Bool, now: Instant) {
+        (lastReceivedAt, lastHeardAt, lastProofSentAt) = (now, now, now)
+        confirmation = wantsConfirmation ? .wanted : .none
+    }
+
+    mutating func received(isEstablished: Bool, now: Instant) {
+        lastReceivedAt = now
+        if isEstablished { lastHeardAt = now }
+    }
+
+    /// A ping or a write goes out. Only now does it matter what its answer means. Nothing is asked earlier: some servers end
+    /// the session of a client that asks before it has proven who it is.
+    mutating func sentProof(now: Instant) {
+        lastProofSentAt = now
+        if confirmation == .wanted { confirmation = .due }
+    }
+
+    /// The leader has not heard of a write after all: a ping makes up for that at once.
+    mutating func proofRefused(now: Instant) { lastProofSentAt = now.advanced(byMilliseconds: -pingMilliseconds) }
+
+    mutating func sentPing(now: Instant) {
+        pings.append(now)
+        sentProof(now: now)
+    }
+
+    /// - Returns: when the ping was sent; `nil` if none was.
+    mutating func pingAnswered() -> Instant? { pings.isEmpty ? nil : pings.removeFirst() }
+
+    /// - Returns: whether to ask the server now.
+    mutating func takeConfirmationRequest() -> Bool {
+        guard confirmation == .due else { return false }
+        confirmation = .asked
+        return true
+    }
+
+    /// - Returns: whether the server was asked.
+    mutating func confirmationAnswered() -> Bool { exchange(&confirmation, with: .none) == .asked }
+}

@@ -1,0 +1,74 @@
+import ConclaveCore
+import ConclaveWire
+import Testing
+
+@testable import ConclaveSession
+
+private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
+
+struct RequestPipelineTests {
+    @Test("Numbers of requests start again at 1 after 2^31 - 2")
+    func wrap() {
+        var xids = XidCounter(next: Int32.max - 2)
+        #expect((0..<4).map { _ in xids.take() } == [Int32.max - 2, Int32.max - 1, 1, 2])
+    }
+
+    @Test("Queued requests go out in order without the cancelled ones, and are matched only in that order")
+    func queue() throws {
+        var requests = RequestPipeline(SessionOptions())
+        let ids = try (0..<3).map { _ in
+            try requests.submit(.sync(path: "/"), for: .caller, nil, isLatest: false, isConnected: false, now: .start)
+        }
+        #expect(requests.cancel(ids[1]) == false)
+        #expect(!requests.hasOutput)
+        #expect((0..<3).map { _ in requests.sendQueued(now: .start)?.number } == [1, 3, nil])
+        #expect([2, 1, 2].map { requests.match(xid: $0)?.waiter } == [nil, ids[0], ids[2]])
+    }
+}
+
+struct KeepAliveTests {
+    @Test("At most eight pings are open, and answers belong to the oldest")
+    func pings() {
+        var timers = KeepAlive(timeoutMilliseconds: 9_000)
+        for time in Int64(1)...8 { timers.sentPing(now: at(time)) }
+        #expect(timers.pingDeadline == .distantFuture)
+        #expect(timers.pingAnswered() == at(1))
+        #expect(timers.pingDeadline == at(2_008))
+    }
+
+    @Test("A session expires after four thirds of its timeout, but a late loss leaves two thirds for the search")
+    func expiry() {
+        var timers = KeepAlive(timeoutMilliseconds: 9_000)
+        timers.established(wantsConfirmation: false, now: at(1_000))
+        timers.beginSearch(now: at(2_000))
+        #expect(timers.expiry == at(13_000))
+        timers.beginSearch(now: at(20_000))
+        #expect(timers.expiry == at(26_000))
+    }
+}
+
+struct ServerSelectorTests {
+    @Test("The return to a server is one short attempt, and a whole round without backoff follows it")
+    func returning() throws {
+        var servers = ServerSelector(try ConnectString("a:1,b:1").hosts, seed: 1)
+        let first = servers.nextHost(now: at(0))
+        servers.lost(afterMilliseconds: 1_000, mayReturn: true)
+        for (isFirst, limit) in [(true, 500), (false, 4_500), (true, 4_500)] as [(Bool, Int64)] {
+            #expect(servers.nextDelayMilliseconds() == 0)
+            #expect((servers.nextHost(now: at(0)) == first) == isFirst)
+            #expect(servers.deadline(timeoutMilliseconds: 9_000, hasSession: true, now: at(0)) == at(limit))
+            servers.attemptFailed()
+        }
+        #expect(servers.nextDelayMilliseconds() > 0)
+    }
+}
+
+struct SessionJournalTests {
+    @Test("A lapse and its end are told once each, and only if somebody listens", arguments: [true, false])
+    func lapse(isKept: Bool) {
+        var journal = SessionJournal(isKept: isKept, session: .none)
+        journal.holdLapsed()
+        let kinds = [false, true, true].map { journal.take(holds: $0).map(\.kind) }
+        #expect(kinds == (isKept ? [[.holdLapsed], [.holdRestored], []] : [[], [], []]))
+    }
+}

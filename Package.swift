@@ -31,6 +31,7 @@ let package = Package(
         // The pure ring: no clock, lock, task, file or socket.
         .target(name: "ConclaveCore", swiftSettings: pure),
         .target(name: "ConclaveWire", dependencies: ["ConclaveCore"], swiftSettings: pure),
+        .target(name: "RecipeLayouts", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(name: "ConclaveIdentity", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(
             name: "ConclaveTree", dependencies: ["ConclaveCore", "ConclaveIdentity"], exclude: ["README.md"],
@@ -47,7 +48,7 @@ let package = Package(
         .target(
             name: "ConclaveReplica",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
                 "ConclaveIdentity",
             ],
             swiftSettings: pure),
@@ -77,7 +78,7 @@ let package = Package(
         .target(
             name: "ConclaveServer",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
                 "ConclaveStorage",
                 "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
             ],
@@ -85,7 +86,8 @@ let package = Package(
 
         // The face.
         .target(
-            name: "Recipes", dependencies: ["ConclaveCore", "ConclaveSystem", "ConclaveClient"], path: "Recipes",
+            name: "Recipes", dependencies: ["RecipeLayouts", "ConclaveCore", "ConclaveSystem", "ConclaveClient"],
+            path: "Recipes",
             exclude: ["README.md"],
             swiftSettings: strict),
         .target(
@@ -95,7 +97,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient",
+                "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
             ],
             swiftSettings: strict),
@@ -182,7 +185,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveServerTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveConsensus", "ConclaveReplica", "ConclaveSystem",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus", "ConclaveReplica",
+                "ConclaveSystem",
                 "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree",
             ],
             swiftSettings: strict),
@@ -197,7 +201,8 @@ let package = Package(
         .testTarget(
             name: "RecipesTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "Recipes",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "Recipes",
                 "TestLanes",
             ],
             swiftSettings: strict),
@@ -231,7 +236,8 @@ let package = Package(
         .target(
             name: "RecipeSimulation",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "Recipes",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveClient",
+                "Recipes",
                 "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator", "ClusterSimulation",
             ],
             path: "Tests/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// Where the nodes of an agreement are.
 struct AgreementNodes: Sendable {
@@ -10,8 +11,8 @@ struct AgreementNodes: Sendable {
     let history: Int
     let acl: [ACL]
 
-    var changes: String { NodePath.text(of: "changes", below: path) }
-    var inboxes: String { NodePath.text(of: "inboxes", below: path) }
+    var changes: String { AgreementChild.changes.path(below: path) }
+    var inboxes: String { AgreementChild.inboxes.path(below: path) }
 
     func change(_ id: String) -> String { NodePath.text(of: id, below: changes) }
     func vote(of name: String, on id: String) -> String { NodePath.text(of: name, below: change(id)) }
@@ -19,7 +20,7 @@ struct AgreementNodes: Sendable {
     /// Has the change itself, and is there until the participant has carried the decision out.
     func entry(of name: String, for id: String) -> String { NodePath.text(of: id, below: inbox(name)) }
     func lock(_ name: String) -> String {
-        NodePath.text(of: name, below: NodePath.text(of: "participants", below: path))
+        NodePath.text(of: name, below: AgreementChild.participants.path(below: path))
     }
 
     static func isName(_ name: String) -> Bool { NodeName(name).isPossible && NodePath("/" + name).violation == nil }

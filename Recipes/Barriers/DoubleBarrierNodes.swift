@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// The nodes of a double barrier, those of Curator and kazoo.
 ///
@@ -18,7 +19,7 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
         self.member = member
     }
 
-    package static let readyName = "ready"
+    package static let readyName = RecipeMarks.readyName
     /// What `ready` says when a member has gone before all were there.
     package static let broken = Array("broken".utf8)
 

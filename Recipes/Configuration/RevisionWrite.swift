@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// What is written to publish a revision: the value and its entry in the history in one transaction, so the history never
 /// shows a revision that was not published and lacks none that was.
@@ -14,7 +15,7 @@ struct RevisionWrite: Sendable {
     let kept: ClosedRange<Int32>?
 
     /// The path of the history below that of a value.
-    static func history(of path: String) -> String { NodePath.text(of: "history", below: path) }
+    static func history(of path: String) -> String { ConfigurationChild.history.path(below: path) }
 
     /// The path of an entry.
     static func entry(_ version: Int32, of path: String) -> String {

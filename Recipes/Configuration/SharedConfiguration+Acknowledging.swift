@@ -1,5 +1,6 @@
 import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// Who has applied which revision: subscribers say so in ephemeral nodes below the value, publishers read and wait.
 ///
@@ -165,5 +166,5 @@ extension SharedConfiguration {
         }
     }
 
-    private var appliedPath: String { NodePath.text(of: "applied", below: path) }
+    private var appliedPath: String { ConfigurationChild.applied.path(below: path) }
 }

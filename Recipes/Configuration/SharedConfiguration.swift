@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 import Synchronization
 
 /// One value of configuration, kept in one node: published with an expected revision, followed as a sequence.

@@ -1,3 +1,5 @@
+import RecipeLayouts
+
 /// The name of a node that contends for something, taken apart.
 ///
 /// ```
@@ -63,7 +65,7 @@ package struct ContenderName: Hashable, Sendable {
 
     /// Whether what stands before the number says so.
     private static func isShared(_ prefix: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
-        ends(prefix, "__READ__") || ends(prefix, "__rlock__")
+        ends(prefix, ContenderMarks.read) || ends(prefix, ContenderMarks.kazooRead)
     }
 
     private static func ends(_ prefix: Slice<UnsafeBufferPointer<UInt8>>, _ mark: StaticString) -> Bool {
@@ -80,13 +82,19 @@ extension ContenderName: Comparable {
     }
 }
 
-/// What stands between the id and the number in the name of a contender's node: Curator's words, so that its clients
-/// and ours contend together.
-package enum ContenderKind: String, Sendable {
-    case lock = "lock-"
-    case read = "__READ__"
-    case write = "__WRIT__"
-    case latch = "latch-"
+/// What a contender asks for.
+package enum ContenderKind: Sendable {
+    case lock, read, write, latch
+
+    /// What stands between the id and the number in the name of its node.
+    var mark: String {
+        switch self {
+        case .lock: ContenderMarks.lock.description
+        case .read: ContenderMarks.read.description
+        case .write: ContenderMarks.write.description
+        case .latch: ContenderMarks.latch.description
+        }
+    }
 
     package var isShared: Bool { self == .read }
 }

@@ -10,7 +10,7 @@ extension Contenders {
             of: old, or: "only a hold for writing, or one that can be upgraded, can be downgraded")
         let attempt = AttemptID(drawnBy: old.client)
         let number = ContenderName.digits(of: name.sequence)
-        let newPath = node("_c_\(attempt.text)-\(ContenderKind.read.rawValue)\(number)")
+        let newPath = node("_c_\(attempt.text)-\(ContenderKind.read.mark)\(number)")
         // The token stays: a new one would be above those of the writers that wait already, and so of later grants (S2).
         let new = try await old.change(
             to: HeldNode(parent: path, path: newPath, isShared: true),

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// Those who contend for one ephemeral node: the first to create it holds, the others watch it go and try again.
 ///
@@ -18,7 +19,7 @@ struct FirstComers: Sendable {
         self.acl = acl
     }
 
-    static let nodeName = "lock"
+    static let nodeName = ContenderMarks.firstComeName
 
     /// The node that all compete for.
     var lockPath: String { NodePath.text(of: Self.nodeName, below: path) }

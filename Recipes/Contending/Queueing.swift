@@ -131,7 +131,7 @@ final class Queueing {
     private func stand() async throws(ZooKeeperError) -> Node {
         while true {
             do throws(ZooKeeperError) {
-                let made = try await lookout.enter(node("_c_\(id.text)-\(kind.rawValue)"), identity)
+                let made = try await lookout.enter(node("_c_\(id.text)-\(kind.mark)"), identity)
                 if let own = try accept(made.path, made.stat) { return own }
                 id = id.next
             } catch {

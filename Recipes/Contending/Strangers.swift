@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// Tells contenders from nodes that only look like some: below `/locks/customers` there may be `/locks/customers/0000004711`,
 /// which is another lock and stays.
@@ -69,7 +70,7 @@ package struct Strangers: Hashable, Sendable {
             }
             // Ids are drawn with persistent nodes of that form.
             if has("_c_", at: 0) { return !has("-id-", at: bytes.count - 14) }
-            return bytes.count > 40 && (has("__lock__", at: 32) || has("__rlock__", at: 32))
+            return bytes.count > 40 && (has(ContenderMarks.kazooLock, at: 32) || has(ContenderMarks.kazooRead, at: 32))
         }
     }
 }

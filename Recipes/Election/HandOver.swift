@@ -33,6 +33,6 @@ package enum HandOver {
 
     /// What takes the place of a node that stands in the queue: a node of another id with the same number.
     package static func successor(of name: ContenderName, attempt: AttemptID) -> String {
-        "_c_\(attempt.text)-\(ContenderKind.latch.rawValue)\(ContenderName.digits(of: name.sequence))"
+        "_c_\(attempt.text)-\(ContenderKind.latch.mark)\(ContenderName.digits(of: name.sequence))"
     }
 }

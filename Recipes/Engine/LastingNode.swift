@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Synchronization
 
 /// Keeps a node whose data or version is a recipe's state from being removed as a container.

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// Ids from the counter that the servers keep for a node's children.
 ///

@@ -195,7 +195,7 @@ final class JointQueueing {
             results = try await client.transaction(
                 members.map { member in
                     .create(
-                        NodePath.text(of: "_c_\(id.text)-\(member.kind.rawValue)", below: member.path), identity,
+                        NodePath.text(of: "_c_\(id.text)-\(member.kind.mark)", below: member.path), identity,
                         mode: .ephemeralSequential, acl: attempt.acl)
                 })
         } catch {

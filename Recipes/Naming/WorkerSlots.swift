@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// Gives each of at most `count` workers a small number of its own: the lowest that is free.
 ///
@@ -60,10 +61,10 @@ public struct WorkerSlots: Sendable {
         self.identity = identity
         self.acl = acl
         queue = DistributedLock(
-            client, at: NodePath.text(of: "queue", below: path), identity: identity, acl: acl)
+            client, at: WorkerSlotsChild.queue.path(below: path), identity: identity, acl: acl)
     }
 
-    private var slotsPath: String { NodePath.text(of: "slots", below: path) }
+    private var slotsPath: String { WorkerSlotsChild.slots.path(below: path) }
 
     /// Waits for a number, runs the body, gives the number back.
     ///

@@ -1,6 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// Work that one of all replicas does, such as a migration. The others wait for its end, and later ones see that it is done.
 ///
@@ -110,8 +111,8 @@ public struct Once: Sendable {
         }
     }
 
-    package static func donePath(_ path: String) -> String { NodePath.text(of: "done", below: path) }
-    package static func runnersPath(_ path: String) -> String { NodePath.text(of: "runners", below: path) }
+    package static func donePath(_ path: String) -> String { OnceChild.done.path(below: path) }
+    package static func runnersPath(_ path: String) -> String { OnceChild.runners.path(below: path) }
 
     // MARK: - Private
 

@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// A queue between programs whose items can be taken only after a delay.
 ///

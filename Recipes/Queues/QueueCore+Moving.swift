@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Synchronization
 
 /// Items that change their places: to the dead letters, back from there, and apart.
@@ -17,7 +18,7 @@ extension QueueCore {
     /// Moves an item to the dead letters; it is passed over if they have no numbers left.
     func bury(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
-            try await move(candidate, to: NodePath.text(of: "qn-", below: nodes.dead), contents)
+            try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
         } catch let error where error.code == .sequenceExhausted {
             state.withLock { $0.window.passOver(candidate) }
         }

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Synchronization
 
 /// The items of one call that go into one transaction, with those of other calls.

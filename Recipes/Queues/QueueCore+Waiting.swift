@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Synchronization
 
 /// What a waiter has seen when it was woken.

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 import Synchronization
 
 /// What all forms of queues share: one client's window on the head of the queue, and its marks.
@@ -166,7 +167,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// The items in a node: one, unless Curator put several.
     static func contents(of bytes: [UInt8], in name: QueueItemName) -> [[UInt8]] {
-        guard name.text.utf8.starts(with: "queue-".utf8) else { return [bytes] }
+        guard name.text.utf8.starts(with: QueueMarks.curator.utf8) else { return [bytes] }
         return CuratorEnvelope.open(bytes) ?? [bytes]
     }
 }
@@ -178,6 +179,6 @@ enum QueueClaim {
     }
 
     static func identity(in data: [UInt8]) -> String {
-        String(decoding: data.drop { $0 != UInt8(ascii: " ") }.dropFirst(), as: UTF8.self)
+        String(decoding: QueueMarks.consumer(inClaim: data), as: UTF8.self)
     }
 }

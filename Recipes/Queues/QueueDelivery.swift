@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveSystem
+import RecipeLayouts
 import Synchronization
 
 /// An item that a consumer has claimed. The queue keeps it until the consumer finishes with it.
@@ -118,7 +119,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         guard let limit = core.settings.deliveryLimit, count >= limit else {
             return [.check(item, version: candidate.version), release]
         }
-        let letter = NodePath.text(of: "qn-", below: core.nodes.dead)
+        let letter = NodePath.text(of: QueueMarks.zooKeeper, below: core.nodes.dead)
         return [
             release, .delete(item, version: candidate.version),
             .create(letter, bytes, mode: .persistentSequential, acl: core.settings.acl),

@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 
 /// How the nodes of new items are named, and how they contain the item. Items of all three layouts are taken.
 public enum QueueLayout: Hashable, Sendable, CaseIterable {
@@ -14,15 +15,15 @@ public enum QueueLayout: Hashable, Sendable, CaseIterable {
     /// What stands before the number that the server appends; `nil` if the layout cannot express the place.
     package func prefix(for place: ItemPlace) -> String? {
         switch (self, place) {
-        case (.zooKeeper, .atTheEnd): "qn-"
-        case (.curator, .atTheEnd): "queue-"
-        case (.kazoo, .atTheEnd): "entry-100-"
+        case (.zooKeeper, .atTheEnd): QueueMarks.zooKeeper
+        case (.curator, .atTheEnd): QueueMarks.curator
+        case (.kazoo, .atTheEnd): QueueMarks.kazoo + "100-"
         case (.curator, .priority(let priority)):
-            "queue-" + (priority < 0 ? "0" : "1") + Self.hex(UInt64(UInt32(bitPattern: priority)))
+            QueueMarks.curator + (priority < 0 ? "0" : "1") + Self.hex(UInt64(UInt32(bitPattern: priority)))
         case (.kazoo, .priority(let priority)):
-            (0...999).contains(priority) ? "entry-" + Self.padded(String(priority), to: 3) + "-" : nil
+            (0...999).contains(priority) ? QueueMarks.kazoo + Self.padded(String(priority), to: 3) + "-" : nil
         case (.curator, .due(let milliseconds)):
-            milliseconds < 0 ? nil : "queue-|" + Self.hex(UInt64(milliseconds)) + "|"
+            milliseconds < 0 ? nil : QueueMarks.curator + "|" + Self.hex(UInt64(milliseconds)) + "|"
         case (.zooKeeper, .priority), (.zooKeeper, .due), (.kazoo, .due): nil
         }
     }
@@ -41,15 +42,6 @@ public enum QueueLayout: Hashable, Sendable, CaseIterable {
     private static func padded(_ digits: String, to width: Int) -> String {
         String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
-}
-
-/// Where an item goes.
-package enum ItemPlace: Hashable, Sendable {
-    case atTheEnd
-    /// Lower ones first.
-    case priority(Int32)
-    /// Not before this moment, in milliseconds since 1970.
-    case due(milliseconds: Int64)
 }
 
 /// What decides who is first.

@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 
 /// The nodes of a queue.
 ///
@@ -21,12 +22,12 @@ package struct QueueNodes: Hashable, Sendable {
 
     package init(items: String) { self.items = items }
 
-    package var state: String { items + "-state" }
-    package var claims: String { state + "/claims" }
-    package var marks: String { state + "/marks" }
-    package var takers: String { state + "/takers" }
-    package var putters: String { state + "/putters" }
-    package var dead: String { items + "-dead" }
+    package var state: String { items + QueueMarks.stateSuffix }
+    package var claims: String { state + QueueStateChild.claims.suffix }
+    package var marks: String { state + QueueStateChild.marks.suffix }
+    package var takers: String { state + QueueStateChild.takers.suffix }
+    package var putters: String { state + QueueStateChild.putters.suffix }
+    package var dead: String { items + QueueMarks.deadSuffix }
 
     package func item(_ name: QueueItemName) -> String { NodePath.text(of: name.text, below: items) }
 

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 import Synchronization
 
 /// The core of a queue on the present session: marks, claims and the window on the head belong to one.

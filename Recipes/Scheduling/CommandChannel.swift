@@ -1,6 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// Commands from a console to many clients, in order, each acknowledged by each client.
 ///
@@ -43,9 +44,9 @@ public struct CommandChannel: Sendable {
     private let limit: Int
 
     var client: ZooKeeperClient { sessions.session }
-    var commandsPath: String { path + "/commands" }
-    var clientsPath: String { path + "/clients" }
-    var online: Group { Group(sessions, at: path + "/online", acl: acl) }
+    var commandsPath: String { path + CommandChannelChild.commands.suffix }
+    var clientsPath: String { path + CommandChannelChild.clients.suffix }
+    var online: Group { Group(sessions, at: path + CommandChannelChild.online.suffix, acl: acl) }
 
     /// After so many commands old ones are removed.
     private static let pruningInterval: Int32 = 100

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// What the elected member does: it keeps the assignment right for those who are members.
 ///
@@ -11,7 +12,7 @@ extension Partitioner {
 
     /// Stands for election, and assigns while it is elected.
     func assign() async throws {
-        let election = MasterElection(sessions, at: path + "/assigner", identity: member, acl: acl)
+        let election = MasterElection(sessions, at: path + PartitionerChild.assigner.suffix, identity: member, acl: acl)
         try await election.run { term in
             try await Attempt.run(sessions, at: path, acl: acl) { attempt throws(ZooKeeperError) in
                 try await assign(under: term.path, attempt)

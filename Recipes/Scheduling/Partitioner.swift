@@ -1,6 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// Divides named shares of work among members. As few shares as possible move, and each has a fencing token.
 ///
@@ -36,8 +37,8 @@ public struct Partitioner: Sendable {
     let settle: Duration
     let acl: [ACL]
 
-    var membersPath: String { path + "/members" }
-    var assignmentPath: String { path + "/assignment" }
+    var membersPath: String { path + PartitionerChild.members.suffix }
+    var assignmentPath: String { path + PartitionerChild.assignment.suffix }
 
     /// Takes part in the division of work at a path.
     ///
@@ -165,7 +166,8 @@ public struct Partitioner: Sendable {
         _ share: String, until stop: OneShot<Void>, failure: OneShot<any Error>,
         _ body: @escaping @Sendable (Share) async throws -> Void
     ) async {
-        let lock = DistributedLock(sessions, at: path + "/shares/" + share, identity: member, acl: acl)
+        let lock = DistributedLock(
+            sessions, at: path + PartitionerChild.shares.suffix + "/" + share, identity: member, acl: acl)
         let result = await Scope.run {
             while true {
                 let grant = try await lock.acquire()
@@ -197,6 +199,6 @@ public struct Partitioner: Sendable {
     /// Who has a share now, and who waits for it: the first has it.
     public func holders(of share: String) async throws(ZooKeeperError) -> [Contender] {
         try NodeName(share).check(as: "a share", at: path)
-        return try await Contenders(sessions, at: path + "/shares/" + share).list()
+        return try await Contenders(sessions, at: path + PartitionerChild.shares.suffix + "/" + share).list()
     }
 }

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// Where a semaphore is, what it makes there, and the names of its nodes.
 struct SemaphorePlan: Sendable {
@@ -16,8 +17,8 @@ struct SemaphorePlan: Sendable {
     let identity: [UInt8]
     let acl: [ACL]
 
-    var locks: String { NodePath.text(of: "locks", below: path) }
-    var leases: String { NodePath.text(of: "leases", below: path) }
+    var locks: String { SemaphoreChild.locks.path(below: path) }
+    var leases: String { SemaphoreChild.leases.path(below: path) }
 
     /// The node in the queue, without its number.
     func queueNode(of attempt: AttemptID) -> String { locks + "/_c_\(attempt.text)-lock-" }
@@ -26,7 +27,7 @@ struct SemaphorePlan: Sendable {
     func leaseNodes(_ count: Int, of attempt: AttemptID, number: Int32) -> [String] {
         let padded = ContenderName.digits(of: number)
         return (0..<count).map { place in
-            leases + "/_c_\(attempt.text)-\(place == 0 ? "" : "\(place + 1)-")lease-\(padded)"
+            leases + "/_c_\(attempt.text)-\(place == 0 ? "" : "\(place + 1)-")\(ContenderMarks.lease)\(padded)"
         }
     }
 }

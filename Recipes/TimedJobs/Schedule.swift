@@ -1,6 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// Runs a job once in the cluster for each due time, on whichever process is alive.
 ///
@@ -174,7 +175,7 @@ public struct Schedule: Sendable {
 
     private var desk: ScheduleDesk { ScheduleDesk(sessions: schedulers.sessions, path: path) }
 
-    package static func controlPath(_ path: String) -> String { NodePath.text(of: "control", below: path) }
-    package static func statePath(_ path: String) -> String { NodePath.text(of: "state", below: path) }
-    package static func schedulersPath(_ path: String) -> String { NodePath.text(of: "schedulers", below: path) }
+    package static func controlPath(_ path: String) -> String { ScheduleChild.control.path(below: path) }
+    package static func statePath(_ path: String) -> String { ScheduleChild.state.path(below: path) }
+    package static func schedulersPath(_ path: String) -> String { ScheduleChild.schedulers.path(below: path) }
 }

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// The requests of those who look at a schedule or operate it, and are not on duty.
 struct ScheduleDesk: Sendable {
@@ -62,7 +63,7 @@ struct ScheduleDesk: Sendable {
             for (parent, answer) in zip(paths, answers) {
                 if case .failed(let error) = answer, parent == path, error.code != .noNode { throw error }
                 guard case .children(let names) = answer else { continue }
-                if names.contains("state"), try await isSchedule(parent, children: names) {
+                if names.contains(ScheduleChild.state.rawValue), try await isSchedule(parent, children: names) {
                     found.append(NodeName(parent))
                 }
                 pending += names.map { NodePath.text(of: $0, below: parent) }
@@ -83,7 +84,8 @@ struct ScheduleDesk: Sendable {
             try await client.dataOfMany([Schedule.statePath(path)])
         }
         guard case let node?? = nodes.first, !node.bytes.isEmpty else { return false }
-        return (try? ScheduleState(node, at: path)).map { !$0.timetable.isEmpty } ?? children.contains("schedulers")
+        return (try? ScheduleState(node, at: path)).map { !$0.timetable.isEmpty }
+            ?? children.contains(ScheduleChild.schedulers.rawValue)
     }
 
     // MARK: Operating

@@ -1,3 +1,4 @@
+import RecipeLayouts
 import Recipes
 
 /// A recipe that clients use in a run.

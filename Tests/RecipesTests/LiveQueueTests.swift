@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 import TestLanes
 import Testing
 

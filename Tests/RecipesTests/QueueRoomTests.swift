@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveWire
+import RecipeLayouts
 import Testing
 
 @testable import Recipes

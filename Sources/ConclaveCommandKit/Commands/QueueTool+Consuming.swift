@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// What the tool needs of a queue, whatever its form.

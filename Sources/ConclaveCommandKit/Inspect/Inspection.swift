@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// Everything that `conclave inspect` finds out about a path.
@@ -18,15 +19,16 @@ struct Inspection: Sendable {
         guard let facts = try await Self.facts(path, client) else { return }
         kind = PathKind(facts)
         queue = try await Contenders(client, at: path).list(limit: limit)
-        if queue.isEmpty, facts.children.contains("leases") {
+        if queue.isEmpty, facts.children.contains(SemaphoreChild.leases.rawValue) {
             queue = try await DistributedSemaphore(client, at: path, limit: 1).contenders(limit: limit)
         }
         if queue.isEmpty { queue = try await DistributedLock(client, at: path, order: .firstCome).contenders() }
         if let node = queue.first?.path, kind.name != "semaphore" {
             kind = PathKind(
-                name: node.dropFirst(path.count).contains("-latch-") ? "election" : "lock", text: PathKind.free)
+                name: node.dropFirst(path.count).contains("-\(ContenderMarks.latch)") ? "election" : "lock",
+                text: PathKind.free)
         }
-        if facts.children.contains("state") { try await readSchedule(facts, client) }
+        if facts.children.contains(ScheduleChild.state.rawValue) { try await readSchedule(facts, client) }
         if kind.name == "agreement" { try await readParticipants(path, client, limit: limit) }
         guard queue.isEmpty, schedule == nil else { return }
         // A node of that name may be somebody else's.
@@ -44,7 +46,9 @@ struct Inspection: Sendable {
             let queueState = path == "/" ? nil : try? await client.children(of: QueueNodes(items: path).state).names
             return PathKind.Facts(
                 path: path, node: node, children: names, sample: sample,
-                hasQueueState: queueState?.contains { ["claims", "marks", "takers"].contains($0) } ?? false)
+                hasQueueState: queueState?.contains {
+                    [.claims, .marks, .takers].contains(QueueStateChild(rawValue: $0))
+                } ?? false)
         } catch {
             guard error.code == .noNode else { throw error }
             return nil

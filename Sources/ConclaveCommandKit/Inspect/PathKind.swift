@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// What a path is at which nobody holds anything, judged by the layouts of the recipes.
@@ -38,32 +39,31 @@ package struct PathKind: Equatable, Sendable {
 
     /// Recipes whose children have fixed names.
     private static func byNames(_ facts: Facts) -> PathKind? {
-        let (path, names) = (facts.path, Set(facts.children))
-        func has(_ known: String...) -> Bool { !names.isEmpty && names.isSubset(of: known) }
-        let items = facts.children.count { name in
-            ["qn-", "queue-", "entry-"].contains(where: name.hasPrefix) && name.last?.isNumber == true
-        }
+        let (path, names) = (facts.path, facts.children)
+        let items = names.count { QueueMarks.beginsAsItem(Array($0.utf8)[...]) && $0.last?.isNumber == true }
         if items > 0 || facts.hasQueueState {
             return .init("queue", "a queue with \(count(items, "item"))", see: "queue list \(path)")
         }
-        if has("changes", "inboxes", "participants") {
+        if AgreementChild.covers(names) {
             return .init("agreement", "an agreement", see: "agree status \(path)")
         }
-        if has("commands", "clients", "online") {
+        if CommandChannelChild.covers(names) {
             return .init("commands", "a command channel", see: "commands status \(path)")
         }
-        if has("members", "assigner", "assignment", "shares") {
-            return .init("partitioner", "work that is partitioned among members", see: "members list \(path)/members")
+        if PartitionerChild.covers(names) {
+            return .init(
+                "partitioner", "work that is partitioned among members",
+                see: "members list \(path + PartitionerChild.members.suffix)")
         }
-        if has("slots", "queue"), names.contains("slots") {
-            return .init("worker-ids", "worker ids", see: "shell ls \(path)/slots")
+        if WorkerSlotsChild.covers(names), names.contains(WorkerSlotsChild.slots.rawValue) {
+            return .init("worker-ids", "worker ids", see: "shell ls \(path + WorkerSlotsChild.slots.suffix)")
         }
-        if has("locks", "leases") { return .init("semaphore", free) }
-        if has("runners", "done") { return .init("once", free) }
-        if has("state", "control", "schedulers") && names != ["state"] {
+        if SemaphoreChild.covers(names) { return .init("semaphore", free) }
+        if OnceChild.covers(names) { return .init("once", free) }
+        if ScheduleChild.covers(names) && names != [ScheduleChild.state.rawValue] {
             return .init("schedule", "a schedule that no scheduler has kept yet")
         }
-        if has("history", "applied") { return value(facts, "a configuration") }
+        if ConfigurationChild.covers(names) { return value(facts, "a configuration") }
         return nil
     }
 
@@ -92,14 +92,13 @@ package struct PathKind: Equatable, Sendable {
     private static func bySample(_ facts: Facts) -> PathKind? {
         guard let sample = facts.sample else { return nil }
         let (path, number) = (facts.path, facts.children.count)
-        let text = String(decoding: sample.bytes, as: UTF8.self)
-        if text.hasPrefix("{"), text.contains("\"serviceType\"") {
+        if RecipeMarks.isServiceInstance(sample.bytes) {
             return .init("service", "a service with \(count(number, "instance"))", see: "services --help")
         }
-        if text.hasPrefix("{\"done\":"), text.contains("\"state\"") {
+        if RecipeMarks.isProgressReport(sample.bytes) {
             return .init("progress", "a progress board", see: "progress show \(path)")
         }
-        if facts.children.contains(DoubleBarrierNodes.readyName) {
+        if facts.children.contains(RecipeMarks.readyName) {
             return .init("double-barrier", "a double barrier with \(count(number - 1, "member")) inside")
         }
         guard sample.stat.isOfSession else { return nil }

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveServer
+import RecipeLayouts
 
 /// What `conclave top` makes of the servers' answers.
 package struct TopBoard {
@@ -130,7 +131,7 @@ package struct TopBoard {
     /// As one of Conclave's servers sees them.
     private func recipes(_ style: Style) -> [String] {
         guard let metrics = rows.map(\.metrics).first(where: { $0["conclave_locks"] != nil }) else { return [] }
-        let used = ["lock", "election", "semaphore", "queue"].compactMap { kind -> [String]? in
+        let used = RecipeKind.contended.map(\.rawValue).compactMap { kind -> [String]? in
             let counts = ["s", "_holders", "_waiters", "_longest_wait_seconds"].map {
                 Int(metrics["conclave_\(kind)\($0)"] ?? 0)
             }

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveTree
+import RecipeLayouts
 
 /// The highest numbers that nodes have given out, from a moment to the end of a backup.
 struct GivenNumbers {
@@ -84,10 +85,6 @@ struct GivenNumbers {
     }
 
     private mutating func noteName(_ path: NodePath) {
-        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
-        guard path.utf8.count > 10, path.utf8.suffix(10).allSatisfy(digits.contains), let parent = path.parent else {
-            return
-        }
-        numbering.insert(parent)
+        if SequentialName(path.name) != nil, let parent = path.parent { numbering.insert(parent) }
     }
 }

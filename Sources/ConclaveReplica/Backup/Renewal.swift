@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveStorage
 import ConclaveTree
+import RecipeLayouts
 
 /// Turns a past state into one that servers can go on with. Every change is a transaction with the new zxid, so digest and
 /// quotas stay right.

@@ -4,6 +4,7 @@ import ConclaveSystem
 import ConclaveTransport
 import ConclaveTree
 import ConclaveWire
+import RecipeLayouts
 
 /// The console's page, and what the page asks for.
 extension AdminPort {

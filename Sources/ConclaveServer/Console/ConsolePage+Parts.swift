@@ -35,8 +35,9 @@ extension ConsolePage {
           }
         }
         const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
-        function preview(row, bytes = bytesOf(row)) {
+        function preview(row) {
           if (row.closed) return tag('closed to you', 'soft');
+          const bytes = bytesOf(row).slice(...row.shown ?? []);
           const isCut = bytesOf(row).length < row.size;
           const whole = [...decode(bytes, isCut)?.replace(/\r?\n\s*/g, ' ↵ ') ?? hex(bytes)];
           return whole.length ? text(whole.slice(0, 120).join('') + (isCut || whole.length > 120 ? '…' : '')) : null;

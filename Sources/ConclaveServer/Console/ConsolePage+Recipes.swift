@@ -8,22 +8,16 @@ extension ConsolePage {
           remark(`${count(recipe.holders)} ${verb}${recipe.holders === 1 ? 's' : ''}, ${count(recipe.waiters)} waiting`,
             longest(recipe, 'the longest for')),
           table(['', 'Who', 'Came', 'Session'], recipe.rows.map(row => [
-            tag((row.holds ? verb + 's' : 'waits') + (/__(READ|rlock)__/.test(row.name) ? ', shared' : ''), row.holds ? 'good' : 'wait'),
+            tag((row.holds ? verb + 's' : 'waits') + (row.isShared ? ', shared' : ''), row.holds ? 'good' : 'wait'),
             entryLink(row, preview(row) ?? '(no name)'), row.created && `${span(now - row.created)} ago`, sessionLink(row.session),
           ])),
         ];
 
         function queueRow(row, now) {
-          const bytes = bytesOf(row);
-          // Curator's envelope: a version, a mark, and the length of the item.
-          const item = bytes.length > 9 && hex(bytes.slice(0, 5)) === '00 01 00 01 01' ?
-            bytes.slice(9, 9 + new DataView(bytes.buffer).getUint32(5)) : bytes;
-          const due = parseInt(row.name.match(/^queue-\|([0-9A-F]+)\|/)?.[1], 16);
-          const claim = row.claim && bytesOf(row.claim);
           return [
-            row.holds ? tag('taken', 'good') : due > now ? tag(`due in ${span(due - now)}`, 'soft') : tag('waits', 'wait'),
-            entryLink(row, preview(row, item) ?? '(empty)'), span(now - row.created),
-            claim && preview(row.claim, claim.slice(claim.indexOf(32) + 1)),
+            row.holds ? tag('taken', 'good') : row.due > now ? tag(`due in ${span(row.due - now)}`, 'soft') : tag('waits', 'wait'),
+            entryLink(row, preview(row) ?? '(empty)'), span(now - row.created),
+            row.claim && preview(row.claim),
           ];
         }
 

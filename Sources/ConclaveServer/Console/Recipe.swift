@@ -1,10 +1,9 @@
 import ConclaveCore
 import ConclaveTree
+import RecipeLayouts
 
 /// A recipe in use, recognised by its nodes. The layouts are those of Conclave, Curator and kazoo.
 struct Recipe {
-    enum Kind: String { case lock, election, semaphore, queue, configuration, progress }
-
     /// Who holds and who waits. In a queue claimed items hold, and the others wait.
     struct Standing {
         /// The first ones, in their order; of a configuration the newest revisions.
@@ -17,7 +16,7 @@ struct Recipe {
     /// How many children of a node are looked at to tell what it is.
     static let sampleCount = 4
 
-    let kind: Kind
+    let kind: RecipeKind
     /// The node whose children show the recipe.
     let folder: NodePath
 
@@ -34,12 +33,12 @@ struct Recipe {
         self.folder = folder
         guard kind == .lock, let parent = folder.parent else { return }
         // Semaphores and queues keep their waiting clients as locks do.
-        if folder.name.equals("locks"), let leases = sight.find(parent.appending("leases".utf8)),
+        if SemaphoreChild.locks.isName(folder.name), let leases = sight.find(SemaphoreChild.leases.path(below: parent)),
             sight.tree.childCount(of: leases) > 0
         {
             return nil
         }
-        if parent.name.ends("-state"), folder.name.equals("takers") || folder.name.equals("putters") { return nil }
+        if QueueMarks.isWaitingLine(folder) { return nil }
     }
 
     /// Cost: at most ``HTTPLimits/contenders`` nodes, or twice that for a semaphore.
@@ -50,7 +49,7 @@ struct Recipe {
         switch kind {
         case .lock, .election: return Self.line(at: node, sight)
         case .semaphore:
-            let line = sight.find(path.appending("locks".utf8)).map { Self.line(at: $0, sight) } ?? Standing()
+            let line = sight.find(SemaphoreChild.locks.path(below: path)).map { Self.line(at: $0, sight) } ?? Standing()
             standing.entries = sight.tree.children(of: node, limit: limit).map { ($0, true) }
             standing.entries += line.entries.map { ($0.node, false) }
             standing.holders = standing.count
@@ -72,27 +71,18 @@ struct Recipe {
         sight.find(claims.appending(sight.tree.name(of: item).prefix(HTTPLimits.path.value)))
     }
 
-    private var claims: NodePath { NodePath(utf8: folder.utf8 + "-state/claims".utf8) }
+    private var claims: NodePath {
+        QueueStateChild.claims.path(below: NodePath(utf8: folder.utf8 + QueueMarks.stateSuffix.utf8))
+    }
 
-    private static func kind(of child: NodeIndex, in parent: NodeIndex, _ sight: TreeSight) -> Kind? {
+    private static func kind(of child: NodeIndex, in parent: NodeIndex, _ sight: TreeSight) -> RecipeKind? {
         guard let stat = sight.stat(of: child) else { return nil }
-        let (name, isEphemeral) = (sight.tree.name(of: child), stat.ephemeralOwner != .none)
-        if name.sequenceNumber != nil {
-            let prefix = name.dropLast(10)
-            if prefix.isEmpty, sight.tree.name(of: parent).equals("history") { return .configuration }
-            if ["qn-", "queue-", "entry-"].contains(where: { prefix.starts(with: $0.utf8) }), !isEphemeral {
-                return .queue
-            }
-            if isEphemeral {
-                if prefix.ends("latch-") { return .election }
-                if prefix.ends("lease-"), sight.tree.name(of: parent).equals("leases") { return .semaphore }
-                if name.isShared || ["lock-", "__WRIT__", "__lock__"].contains(where: prefix.ends) { return .lock }
-            }
+        return RecipeKind(
+            child: sight.tree.name(of: child), of: sight.tree.name(of: parent),
+            isEphemeral: stat.ephemeralOwner != .none
+        ) {
+            sight.tree.data(of: child, limitBytes: RecipeMarks.progressBytes)
         }
-        if isEphemeral, name.equals("lock") { return .lock }
-        let start = sight.tree.data(of: child, limitBytes: 48)
-        guard start.starts(with: #"{"done":"#.utf8) else { return nil }
-        return start.drop { $0 != UInt8(ascii: ",") }.starts(with: #","state":"#.utf8) ? .progress : nil
     }
 
     /// The first contender holds, and so do readers that have only readers before them.
@@ -104,9 +94,10 @@ struct Recipe {
         let contenders = seen.compactMap { child -> (node: NodeIndex, number: Int)? in
             let name = sight.tree.name(of: child)
             guard sight.stat(of: child)?.ephemeralOwner != SessionID.none else { return nil }
-            return (name.equals("lock") ? -1 : name.sequenceNumber).map { (child, $0) }
+            if name.elementsEqual(ContenderMarks.firstComeName.utf8) { return (child, -1) }
+            return SequentialName(name).map { (child, $0.number) }
         }.sorted { $0.number < $1.number }
-        let readers = contenders.prefix { sight.tree.name(of: $0.node).isShared }.count
+        let readers = contenders.prefix { SequentialName(sight.tree.name(of: $0.node))?.isShared == true }.count
         let holders = min(max(1, readers), contenders.count)
         return Standing(
             entries: contenders.enumerated().map { ($1.node, $0 < holders) },
@@ -119,12 +110,4 @@ extension Recipe.Standing {
     func longestWaitMilliseconds(_ sight: TreeSight, at wall: WallTime) -> Int64? {
         entries.first { !$0.holds }.flatMap { sight.stat(of: $0.node) }.map { max(0, wall.milliseconds &- $0.ctime) }
     }
-}
-
-/// Names of nodes.
-extension ArraySlice<UInt8> {
-    fileprivate func equals(_ text: String) -> Bool { elementsEqual(text.utf8) }
-    fileprivate func ends(_ text: String) -> Bool { suffix(text.utf8.count).equals(text) }
-    fileprivate var sequenceNumber: Int? { count < 10 ? nil : Int(digits: suffix(10)) }
-    fileprivate var isShared: Bool { dropLast(10).ends("__READ__") || dropLast(10).ends("__rlock__") }
 }

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveTree
+import RecipeLayouts
 
 /// Finds the recipes in a tree, a slice at a time. The tree may change between slices: what is there throughout is found.
 struct RecipeSurvey {
@@ -15,7 +16,7 @@ struct RecipeSurvey {
     static let stepsPerSlice = 8_192
     private static let stepsPerLook = 8
 
-    private(set) var totals: [Recipe.Kind: Total] = [:]
+    private(set) var totals: [RecipeKind: Total] = [:]
     /// At most ``HTTPLimits/recipes``; at the end sorted by path.
     private(set) var found: [Recipe] = []
     private var slot = 0

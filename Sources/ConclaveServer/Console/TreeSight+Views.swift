@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
+import RecipeLayouts
 
 /// What the console shows of nodes. Zxids and sessions are texts: browsers have no integers of 64 bits.
 extension TreeSight {
@@ -10,6 +11,7 @@ extension TreeSight {
     static let cardLimit = 24
     static let cardRowLimit = 6
     private static let previewBytes = 1_024
+    private static let claimBytes = 256
 
     /// - Parameter slot: of the first child that is wanted.
     func nodeView(_ path: NodePath, from slot: Int?, mayChange: Bool) throws(HTTPError) -> JSONObject {
@@ -50,11 +52,11 @@ extension TreeSight {
 
     func card(_ recipe: Recipe, rows: Int, at wall: WallTime) -> JSONObject {
         let standing = recipe.standing(self)
-        let entries = standing.entries.prefix(rows).map { node, holds in
-            let claim = recipe.kind == .queue ? recipe.claim(of: node, self) : nil
-            return row(node, dataBytes: Self.previewBytes).adding([
-                "holds": holds, "path": path(of: node)?.text, "claim": claim.map { row($0, dataBytes: 256) },
-            ])
+        let entries = standing.entries.prefix(rows).map { node, holds -> JSONObject in
+            let name = SequentialName(tree.name(of: node))
+            let entry = row(node, dataBytes: Self.previewBytes).adding(["holds": holds, "path": path(of: node)?.text])
+            guard recipe.kind == .queue else { return entry.adding(["isShared": name?.isShared]) }
+            return entry.adding(item(node, name, claim: recipe.claim(of: node, self)))
         }
         return [
             "kind": recipe.kind.rawValue, "path": recipe.path.text, "folder": recipe.folder.text,
@@ -71,6 +73,16 @@ extension TreeSight {
             "identities": showsIdentities ? report.connection?.identities.publicNames : nil,
             "nodes": paths.prefix(rows).map(\.text), "hasMore": paths.count > rows,
         ]
+    }
+
+    /// What the layout of a queue says about an item. `shown` is the range of the data that a user has given.
+    private func item(_ node: NodeIndex, _ name: SequentialName?, claim: NodeIndex?) -> JSONObject {
+        let shown = { (range: Range<Int>?) -> JSONObject in ["shown": range.map { [$0.lowerBound, $0.upperBound] }] }
+        var item = shown(data(of: node, limitBytes: Self.previewBytes).flatMap(CuratorEnvelope.firstItem))
+        if let name, case .due(let milliseconds) = QueueMarks.place(name.prefix) { item.add(["due": milliseconds]) }
+        guard let claim else { return item }
+        let consumer = data(of: claim, limitBytes: Self.claimBytes).map(QueueMarks.consumer)
+        return item.adding(["claim": row(claim, dataBytes: Self.claimBytes).adding(shown(consumer?.indices))])
     }
 
     /// The name belongs to the parent, which the caller has checked. All else needs the right to read the node itself.

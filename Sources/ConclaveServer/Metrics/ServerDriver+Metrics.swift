@@ -6,6 +6,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 import ConclaveTree
+import RecipeLayouts
 
 /// Every metric of a server. The names are Apache's, but for those that begin with `conclave_` or `process_`.
 extension ServerDriver {
@@ -132,7 +133,7 @@ extension ServerDriver {
     /// Sums without paths: metrics ask for no identity.
     private var ofRecipes: [Metric] {
         guard let survey = monitor.recipes() else { return [] }
-        return [Recipe.Kind.lock, .election, .semaphore, .queue].flatMap { kind in
+        return RecipeKind.contended.flatMap { kind in
             let total = survey.totals[kind] ?? RecipeSurvey.Total()
             return [
                 Metric("conclave_\(kind)s", .gauge(total.count)),

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveTree
+import RecipeLayouts
 import TestLanes
 import Testing
 
@@ -47,6 +48,19 @@ import Testing
     func totals(nodes: String, expected: String) {
         let totals = survey(tree(nodes.split(separator: " ").map(String.init))).result.totals
         #expect(totals.map { "\($0) \($1.holders) \($1.waiters) \($1.longestWaitMilliseconds)" }.joined() == expected)
+    }
+
+    @Test(
+        "A card tells the page what the names of its entries mean",
+        arguments: [
+            ("*/r/a__rlock__#1", #""isShared" : true"#), ("*/r/__WRIT__#1", #""isShared" : false"#),
+            ("/r/queue-|000000FF|#1", #""due" : 255"#),
+        ])
+    func meanings(node: String, member: String) {
+        let tree = tree(["/r", node])
+        let page = TreeSight(tree, identities: nil).recipesView(
+            survey(tree).result.found, at: WallTime(milliseconds: 0))
+        #expect(page.text.contains(member))
     }
 
     @Test("Of a long line all are counted, few are looked at, and a holder who came last is found")

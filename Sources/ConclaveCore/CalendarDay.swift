@@ -37,6 +37,17 @@ package struct CalendarDay: Hashable, Sendable {
     /// 0 for Sunday to 6 for Saturday.
     package var weekday: Int { Int(((number + 4) % 7 + 7) % 7) }
 
+    /// `Sun` to `Sat`.
+    package var weekdayName: Substring { "SunMonTueWedThuFriSat".dropFirst(weekday * 3).prefix(3) }
+
+    /// A time on this day as Java prints it: `Sat Nov 21 04:07:50 UTC 2026`.
+    package func javaText(secondOfDay second: Int, zone: String) -> String {
+        let two = { (number: Int) in number < 10 ? "0\(number)" : "\(number)" }
+        let name = "JanFebMarAprMayJunJulAugSepOctNovDec".dropFirst(month * 3 - 3).prefix(3)
+        let clock = "\(two(second / 3_600)):\(two(second / 60 % 60)):\(two(second % 60))"
+        return "\(weekdayName) \(name) \(two(day)) \(clock) \(zone) \(year)"
+    }
+
     package var firstOfNextMonth: CalendarDay { CalendarDay(year: year, month: month + 1) }
 }
 

@@ -17,10 +17,9 @@ package enum DateText {
         var fields = time
         // strftime leaves the buffer alone where the name does not fit.
         strftime(&zone, zone.count, "%Z", &fields)
-        let day = names("SunMonTueWedThuFriSat", time.tm_wday)
-        let month = names("JanFebMarAprMayJunJulAugSepOctNovDec", time.tm_mon)
+        let day = CalendarDay(year: Int64(time.tm_year) + 1900, month: Int(time.tm_mon) + 1, day: Int(time.tm_mday))
         let name = String(decoding: zone.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        return "\(day) \(month) \(two(time.tm_mday)) \(clock(time)) \(name) \(Int(time.tm_year) + 1900)"
+        return day.javaText(secondOfDay: Int((time.tm_hour * 60 + time.tm_min) * 60 + time.tm_sec), zone: name)
     }
 
     /// `2026-11-21 04:03:19.042`.
@@ -41,7 +40,7 @@ package enum DateText {
         let date = "\(day.year)-\(two(Int32(day.month)))-\(two(Int32(day.day)))"
         let clock = "\(two(time / 3_600)):\(two(time / 60 % 60)):\(two(time % 60))\(fraction)"
         let offset = "\(offsetSeconds < 0 ? "-" : "+")\(two(minutes / 60)):\(two(minutes % 60))"
-        return ("\(date)T\(clock)\(offset)", String(names("SunMonTueWedThuFriSat", Int32(day.weekday))))
+        return ("\(date)T\(clock)\(offset)", String(day.weekdayName))
     }
 
     private static func local(_ milliseconds: Int64) -> tm {
@@ -61,6 +60,4 @@ package enum DateText {
     private static func clock(_ time: tm) -> String { "\(two(time.tm_hour)):\(two(time.tm_min)):\(two(time.tm_sec))" }
 
     private static func two(_ number: Int32) -> String { number < 10 ? "0\(number)" : "\(number)" }
-
-    private static func names(_ all: String, _ index: Int32) -> Substring { all.dropFirst(Int(index) * 3).prefix(3) }
 }

@@ -14,7 +14,7 @@ extension AdminCommands {
             text += "Clients:\n" + clients.map { briefLine($0) + "\n" }.joined() + "\n"
         }
         let latency = machine.statistics.latency
-        text += "Latency min/avg/max: \(latency.minimum)/\(decimal(latency.average))/\(latency.maximum)\n"
+        text += "Latency min/avg/max: \(latency.minimum)/\(latency.average.json.text)/\(latency.maximum)\n"
         text += "Received: \(machine.statistics.received)\n"
         text += "Sent: \(machine.statistics.sent)\n"
         text += "Connections: \(machine.statistics.connections)\n"
@@ -31,18 +31,4 @@ extension AdminCommands {
 
     /// The reference keeps the root under two names and counts both.
     static func reportedNodeCount(_ machine: ServerMachine) -> Int { machine.tree.nodeCount + 1 }
-
-    /// At least one and at most four decimals, as Java's formatter of the reference prints averages.
-    static func decimal(_ value: Double) -> String {
-        guard value.isFinite else { return "0.0" }
-        let scaled = Int64((value * 10_000).rounded())
-        var fraction = String(scaled % 10_000)
-        fraction = String(repeating: "0", count: 4 - fraction.count) + fraction
-        while fraction.count > 1, fraction.hasSuffix("0") { fraction.removeLast() }
-        return "\(scaled / 10_000).\(fraction)"
-    }
-}
-
-extension Double: JSONValue {
-    func write(into text: inout String, depth: Int) { text += AdminCommands.decimal(self) }
 }

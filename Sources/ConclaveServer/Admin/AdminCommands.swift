@@ -133,7 +133,7 @@ enum AdminCommands {
         let count = buckets.reduce(0) { $0 + $1.sessions.count }
         var text = "\(title) (\(buckets.count))/(\(count)):\n"
         for bucket in buckets {
-            let date = DateText.format(milliseconds: facts.wallMilliseconds(of: bucket.deadline))
+            let date = facts.date(of: bucket.deadline)
             text += "\(bucket.sessions.count) expire at \(date):\n"
             text += bucket.sessions.map { "\t\($0)\n" }.joined()
         }
@@ -164,7 +164,7 @@ enum AdminCommands {
         }
         var text = "Connections dump:\nConnections Sets (\(sets.count))/(\(reports.count)):\n"
         for (deadline, members) in sets.sorted(by: { $0.key < $1.key }) {
-            let date = DateText.format(milliseconds: facts.wallMilliseconds(of: deadline))
+            let date = facts.date(of: deadline)
             text += "\(members.count) expire at \(date):\n"
             for member in members.sorted(by: { $0.id < $1.id }) {
                 text += "\tip: /\(member.peer) sessionId: \(member.session ?? .none)\n"
@@ -172,24 +172,4 @@ enum AdminCommands {
         }
         return text
     }
-}
-
-/// Dates as Java prints them: `Sat Nov 21 04:07:50 UTC 2026`.
-enum DateText {
-    static func format(milliseconds: Int64) -> String {
-        let seconds = milliseconds >= 0 ? milliseconds / 1000 : (milliseconds - 999) / 1000
-        var days = seconds / 86_400
-        var rest = seconds % 86_400
-        if rest < 0 {
-            rest += 86_400
-            days -= 1
-        }
-        let date = CalendarDay(number: days)
-        let names = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
-        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-        let time = [rest / 3600, rest / 60 % 60, rest % 60].map(pad).joined(separator: ":")
-        return "\(names[date.weekday]) \(months[date.month - 1]) \(pad(Int64(date.day))) \(time) UTC \(date.year)"
-    }
-
-    private static func pad(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
 }

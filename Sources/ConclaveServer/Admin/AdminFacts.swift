@@ -28,8 +28,12 @@ struct AdminFacts {
         return configuration.fourLetterWords.allows(word)
     }
 
-    /// When a moment of the machine's clock is or was, in milliseconds since 1970.
-    func wallMilliseconds(of moment: Instant) -> Int64 { wall.milliseconds + moment.milliseconds(since: now) }
+    /// When a moment of the machine's clock is or was, as Java prints it.
+    func date(of moment: Instant) -> String {
+        let second = (wall.milliseconds + moment.milliseconds(since: now)).dividedDown(by: 1_000)
+        let day = CalendarDay(second: second)
+        return day.javaText(secondOfDay: Int(second - day.number * CalendarDay.seconds), zone: "UTC")
+    }
 
     /// The bytes of the files in a folder; what cannot be read counts as nothing.
     private func directorySize(_ directory: String) -> Int64 {

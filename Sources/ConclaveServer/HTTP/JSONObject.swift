@@ -1,14 +1,16 @@
+import ConclaveCore
+
 /// What can stand in an answer of the admin port.
 protocol JSONValue: Sendable {
-    func write(into text: inout String, depth: Int)
+    var json: JSON { get }
 }
 
-/// Members in their order. The layout is that of Apache's admin server: probes search for `"error" : null`.
+/// Collects the members of an answer, in their order.
 struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral {
-    private var members: [(String, any JSONValue)]
+    private var members: [(key: String, value: JSON)]
 
-    init(dictionaryLiteral members: (String, any JSONValue)...) { self.members = members }
-    init(_ members: [(String, some JSONValue)]) { self.members = members.map { ($0, $1) } }
+    init(dictionaryLiteral members: (String, any JSONValue)...) { self.members = members.map { ($0, $1.json) } }
+    init(_ members: [(String, some JSONValue)]) { self.members = members.map { ($0, $1.json) } }
 
     mutating func add(_ more: JSONObject) { members += more.members }
 
@@ -18,63 +20,19 @@ struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral {
         return sum
     }
 
-    var text: String {
-        var text = ""
-        write(into: &text, depth: 0)
-        return text
-    }
-
-    func write(into text: inout String, depth: Int) {
-        guard !members.isEmpty else { return text += "{ }" }
-        let margin = "\n" + String(repeating: "  ", count: depth)
-        for (index, (key, value)) in members.enumerated() {
-            text += (index == 0 ? "{" : ",") + margin + "  "
-            key.write(into: &text, depth: 0)
-            text += " : "
-            value.write(into: &text, depth: depth + 1)
-        }
-        text += margin + "}"
-    }
+    var json: JSON { .object(members) }
+    var text: String { json.indentedText }
 }
 
-extension JSONValue where Self: LosslessStringConvertible {
-    func write(into text: inout String, depth: Int) { text += description }
-}
+extension Int: JSONValue { var json: JSON { .integer(Int64(self)) } }
+extension Int32: JSONValue { var json: JSON { .integer(Int64(self)) } }
+extension Int64: JSONValue { var json: JSON { .integer(self) } }
+extension Bool: JSONValue { var json: JSON { .bool(self) } }
+extension String: JSONValue { var json: JSON { .string(self) } }
+extension Optional: JSONValue where Wrapped: JSONValue { var json: JSON { self?.json ?? .null } }
+extension Array: JSONValue where Element: JSONValue { var json: JSON { .array(map(\.json)) } }
 
-extension Int: JSONValue {}
-extension Int32: JSONValue {}
-extension Int64: JSONValue {}
-extension Bool: JSONValue {}
-
-extension String: JSONValue {
-    func write(into text: inout String, depth: Int) {
-        text += "\""
-        defer { text += "\"" }
-        guard utf8.contains(where: { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }) else { return text += self }
-        for scalar in unicodeScalars {
-            switch scalar {
-            case "\"", "\\": text += "\\\(scalar)"
-            case "\n": text += "\\n"
-            case ..<" ": text += (scalar.value < 0x10 ? "\\u000" : "\\u00") + String(scalar.value, radix: 16)
-            default: text.unicodeScalars.append(scalar)
-            }
-        }
-    }
-}
-
-extension Optional: JSONValue where Wrapped: JSONValue {
-    func write(into text: inout String, depth: Int) {
-        if let self { self.write(into: &text, depth: depth) } else { text += "null" }
-    }
-}
-
-extension Array: JSONValue where Element: JSONValue {
-    func write(into text: inout String, depth: Int) {
-        text += "["
-        for (index, element) in enumerated() {
-            text += index == 0 ? " " : ", "
-            element.write(into: &text, depth: depth)
-        }
-        text += " ]"
-    }
+extension Double: JSONValue {
+    /// With one to four decimals, as Apache's server prints averages.
+    var json: JSON { .number(isFinite ? (self * 10_000).rounded() / 10_000 : 0) }
 }

@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveReplica
 
 /// One thing that a server measures, in the forms of `mntr` and of Prometheus.
@@ -85,10 +86,5 @@ extension [Metric] {
 
 extension JSONValue {
     /// Without quotes.
-    fileprivate var plain: String {
-        if let text = self as? String { return text }
-        var text = ""
-        write(into: &text, depth: 0)
-        return text
-    }
+    fileprivate var plain: String { self as? String ?? json.text }
 }

@@ -89,6 +89,12 @@ import Testing
         #expect(found == ["a:7", "c:8", "d:5", nil, nil, "f:9"])
     }
 
+    @Test("Averages have one to four decimals, and no exponent")
+    func decimals() {
+        let values: [Double] = [0, 0.000_04, 0.000_1, 2.0 / 3, 1e12, .nan]
+        #expect(values.json.indentedText == "[ 0.0, 0.0, 0.0001, 0.6667, 1000000000000.0, 0.0 ]")
+    }
+
     @Test("Text cannot leave its quotes")
     func quoting() {
         let object: JSONObject = ["a\"": ["\\\n\u{1}\u{1F}é\"\u{301}"]]

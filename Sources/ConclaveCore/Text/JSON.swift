@@ -1,6 +1,4 @@
-import ConclaveCore
-
-/// A value in JSON (RFC 8259), for output that scripts read.
+/// A value in JSON (RFC 8259), for the tool and the admin port.
 package enum JSON: Sendable, Equatable {
     case null
     case bool(Bool)
@@ -12,15 +10,22 @@ package enum JSON: Sendable, Equatable {
     case object([(key: String, value: JSON)])
 
     /// On one line.
-    package var text: String {
-        var result = ""
-        write(into: &result)
-        return result
-    }
+    package var text: String { text(depth: nil) }
+
+    /// In the layout of Apache's admin server: probes search for `"error" : null`.
+    package var indentedText: String { text(depth: 0) }
 
     package static func == (left: JSON, right: JSON) -> Bool { left.text == right.text }
 
-    private func write(into result: inout String) {
+    private func text(depth: Int?) -> String {
+        var result = ""
+        write(into: &result, depth: depth)
+        return result
+    }
+
+    /// - Parameter depth: `nil` for one line without blanks.
+    private func write(into result: inout String, depth: Int?) {
+        let blank = depth == nil ? "" : " "
         switch self {
         case .null: result += "null"
         case .bool(let value): result += value ? "true" : "false"
@@ -30,24 +35,28 @@ package enum JSON: Sendable, Equatable {
         case .array(let values):
             result += "["
             for (index, value) in values.enumerated() {
-                if index > 0 { result += "," }
-                value.write(into: &result)
+                result += (index > 0 ? "," : "") + blank
+                value.write(into: &result, depth: depth)
             }
-            result += "]"
+            result += blank + "]"
         case .object(let members):
+            let margin = depth.map { "\n" + String(repeating: "  ", count: $0) } ?? ""
             result += "{"
             for (index, member) in members.enumerated() {
                 if index > 0 { result += "," }
+                result += margin + blank + blank
                 Self.quote(member.key, into: &result)
-                result += ":"
-                member.value.write(into: &result)
+                result += depth == nil ? ":" : " : "
+                member.value.write(into: &result, depth: depth.map { $0 + 1 })
             }
-            result += "}"
+            result += (members.isEmpty ? blank : margin) + "}"
         }
     }
 
     private static func quote(_ text: String, into result: inout String) {
         result += "\""
+        defer { result += "\"" }
+        guard text.utf8.contains(where: mayNeedEscape) else { return result += text }
         for scalar in text.unicodeScalars {
             switch scalar {
             case "\"": result += "\\\""
@@ -61,7 +70,10 @@ package enum JSON: Sendable, Equatable {
             default: result.unicodeScalars.append(scalar)
             }
         }
-        result += "\""
+    }
+
+    private static func mayNeedEscape(_ byte: UInt8) -> Bool {
+        byte < 0x20 || byte > 0x7E || byte == 0x22 || byte == 0x5C
     }
 }
 

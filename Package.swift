@@ -76,9 +76,17 @@ let package = Package(
             ],
             swiftSettings: strict),
         .target(
+            name: "ConclaveAdmin",
+            dependencies: [
+                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
+                "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
+                "RecipeLayouts",
+            ],
+            swiftSettings: strict),
+        .target(
             name: "ConclaveServer",
             dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
+                "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
                 "ConclaveStorage",
                 "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
             ],
@@ -97,7 +105,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient",
+                "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem",
+                "ConclaveClient",
                 "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
             ],
@@ -185,7 +194,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveServerTests",
             dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus", "ConclaveReplica",
+                "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus",
+                "ConclaveReplica",
                 "ConclaveSystem",
                 "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree",
             ],
@@ -193,7 +203,8 @@ let package = Package(
         .testTarget(
             name: "SecurityTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveIdentity", "ConclaveConsensus", "ConclaveReplica",
+                "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveIdentity", "ConclaveConsensus",
+                "ConclaveReplica",
                 "ConclaveSystem", "ConclaveTLS", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
                 "ConclaveCommandKit", "TestLanes", "ConclaveKerberos", "ConclaveTree",
             ],
@@ -221,7 +232,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveCommandTests",
             dependencies: [
-                "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "Recipes",
+                "ConclaveAdmin", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "ConclaveCommandKit", "Recipes",
                 "TestLanes",
             ],
             swiftSettings: strict),

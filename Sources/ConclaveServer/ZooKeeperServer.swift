@@ -116,14 +116,10 @@ public final class ZooKeeperServer: Sendable {
     }
 
     /// Where the server listens for clients, as it was configured, with the port: `0.0.0.0:2181` for all of the machine's addresses.
-    package var listeningAddress: String { Self.joined(configuration.mainAddress, port) }
+    package var listeningAddress: String { HostText.joined(configuration.mainAddress, port) }
 
     /// The same for ``securePort``.
-    package var secureAddress: String? { securePort.map { Self.joined(configuration.secureAddress, $0) } }
-
-    static func joined(_ address: String, _ port: Int) -> String {
-        address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)"
-    }
+    package var secureAddress: String? { securePort.map { HostText.joined(configuration.secureAddress, $0) } }
 
     /// What part the server plays for its clients at the moment.
     package var role: ServingRole { roles.role }

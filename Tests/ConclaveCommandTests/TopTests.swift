@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveCore

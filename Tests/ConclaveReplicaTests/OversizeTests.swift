@@ -70,7 +70,7 @@ struct OversizeTests {
         let watches = SetWatches(relativeZxid: .zero, data: [], exist: paths, child: [])
         server.send(.setWatches(watches), on: client, xid: ReservedXid.setWatches)
         #expect(try server.next(client, for: .setWatches) != nil)
-        #expect(server.machine.watchCount == 5_000)
+        #expect(server.machine.watches.entryCount == 5_000)
     }
 
     @Test("Lists that are copied into many nodes cannot make a transaction that others refuse")

@@ -133,9 +133,9 @@ struct ChangingAccessTests {
         "A header without a colon may be all password, and is not repeated",
         arguments: ["sasl a hush", "digest a hush", "hush"])
     func header(_ text: String) {
-        var visitor = Visitor(address: "a", ServerOptions())
-        let reason = complaint { try visitor.prove(text, ServerOptions()) }
-        #expect(reason != "" && !reason.contains("hush") && !visitor.isSignedIn)
+        var caller = AdminCaller(address: "a", ServerOptions())
+        let reason = complaint { try caller.prove(text, ServerOptions()) }
+        #expect(reason != "" && !reason.contains("hush") && !caller.isSignedIn)
     }
 
     @Test("Refusals are written ten times a second and a hundred times a minute at each port, and the rest is told")

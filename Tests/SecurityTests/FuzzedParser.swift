@@ -1,8 +1,8 @@
 import ConclaveCore
 import ConclaveWire
 
+@testable import ConclaveAdmin
 @testable import ConclaveIdentity
-@testable import ConclaveServer
 
 /// The parsers of outside material, each with what must hold for any input. `ParserPropertyTests` and `Tests/Fuzz/run` both use this.
 enum FuzzedParser: String, CaseIterable {

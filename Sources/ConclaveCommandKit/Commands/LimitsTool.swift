@@ -1,5 +1,5 @@
+import ConclaveAdmin
 import ConclaveCore
-import ConclaveServer
 import Recipes
 
 /// `conclave limits`: every limit with its default and the setting that changes it.

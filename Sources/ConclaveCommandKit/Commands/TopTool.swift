@@ -1,6 +1,6 @@
+import ConclaveAdmin
 import ConclaveClient
 import ConclaveCore
-import ConclaveServer
 import ConclaveSession
 import ConclaveSystem
 import ConclaveTLS

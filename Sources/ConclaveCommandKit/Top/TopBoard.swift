@@ -1,5 +1,5 @@
+import ConclaveAdmin
 import ConclaveCore
-import ConclaveServer
 import RecipeLayouts
 
 /// What `conclave top` makes of the servers' answers.
@@ -57,7 +57,7 @@ package struct TopBoard {
     package var json: JSON {
         let servers = rows.map { row in
             var members: [(key: String, value: JSON)] = [
-                ("server", .string(row.server)), ("role", .string(row.status.mode)),
+                ("server", .string(row.server)), ("role", .string(row.status.mode.description)),
                 ("problem", row.status.problem.map(JSON.string) ?? .null),
                 ("zxid", row.status.zxid.map { .string($0.description) } ?? .null),
             ]
@@ -71,22 +71,18 @@ package struct TopBoard {
 
     /// Of two that say so, the one with the newer history.
     private var leader: Row? {
-        rows.filter { $0.status.mode == "leader" }.max { $0.status.zxid ?? .zero < $1.status.zxid ?? .zero }
+        rows.filter { $0.status.mode == .leader }.max { $0.status.zxid ?? .zero < $1.status.zxid ?? .zero }
     }
 
     private func headline(_ style: Style) -> String {
         let modes = rows.map(\.status.mode)
-        let serving = "\(modes.count(where: Self.serves)) of \(rows.count) serving"
+        let serving = "\(modes.count(where: \.hasQuorum)) of \(rows.count) serving"
         if let leader {
             return style.bold("\(leader.server) leads epoch \(leader.status.zxid?.epoch ?? 0), \(serving)")
         }
-        if modes.contains("standalone") { return style.bold(serving) }
-        guard modes.contains(where: Self.serves) else { return style.red("no leader, \(serving)") }
+        if modes.contains(.standalone) { return style.bold(serving) }
+        guard modes.contains(where: \.hasQuorum) else { return style.red("no leader, \(serving)") }
         return style.yellow("the leader is not among these servers, \(serving)")
-    }
-
-    private static func serves(_ mode: String) -> Bool {
-        ["leader", "follower", "observer", "standalone"].contains(mode)
     }
 
     /// The most telling first.
@@ -111,8 +107,8 @@ package struct TopBoard {
     private func table(_ width: Int, _ style: Style) -> [String] {
         var cells = [["server", "role", "zxid"]]
         for row in rows {
-            let mode = row.status.mode
-            let role = mode == "leader" ? style.green(mode) : Self.serves(mode) ? mode : style.red(mode)
+            let (mode, name) = (row.status.mode, row.status.mode.description)
+            let role = mode == .leader ? style.green(name) : mode.hasQuorum ? name : style.red(name)
             cells.append([row.server, role, row.status.zxid?.description ?? "-"])
         }
         let all = rows.map(figures)

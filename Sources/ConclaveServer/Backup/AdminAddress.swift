@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveSystem
 
 /// Where a server offers its files: `http://HOST:PORT` or `https://HOST:PORT`, with a path if it is not the usual one.
@@ -27,6 +28,6 @@ package struct AdminAddress: Equatable, Sendable {
         path = ["", "/", "/commands", "/commands/"].contains(given) ? "/commands/files" : given
     }
 
-    var authority: String { ZooKeeperServer.joined(host, Int(port)) }
+    var authority: String { HostText.joined(host, Int(port)) }
     var origin: String { (isSecure ? "https://" : "http://") + authority }
 }

@@ -54,6 +54,6 @@ package struct BackupOrigin {
 
     private static func address(_ host: String, _ port: Int?) -> String? {
         guard let port, (1...65_535).contains(port) else { return nil }
-        return ZooKeeperServer.joined(["0.0.0.0": "127.0.0.1", "::": "::1"][host] ?? host, port)
+        return HostText.joined(["0.0.0.0": "127.0.0.1", "::": "::1"][host] ?? host, port)
     }
 }

@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveCore
 
 /// An answer as a client reads it. Only a body with a `Content-Length` is read: the admin port sends no other.

@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveCore
 
 /// The keys of the admin port, the console and the port for Prometheus.

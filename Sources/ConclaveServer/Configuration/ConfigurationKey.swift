@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 

@@ -270,7 +270,7 @@ extension ConfigurationParser {
         let (portLine, addressLine) = (line(of: "clientPort"), line(of: "clientPortAddress"))
         let hasOtherPort = portLine > 0 && configuration.clientPort != port
         let address = configuration.clientAddress
-        let hasOtherAddress = addressLine > 0 && address != host && !ServerConfiguration.isWildcard(address)
+        let hasOtherAddress = addressLine > 0 && address != host && !HostText.isWildcard(address)
         guard !hasOtherPort, !hasOtherAddress || !server.namesClientHost else {
             let place = hasOtherPort ? "clientPort=\(configuration.clientPort)" : "clientPortAddress=\(address)"
             let text =

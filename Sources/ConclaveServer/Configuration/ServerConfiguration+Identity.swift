@@ -38,7 +38,7 @@ extension ServerConfiguration {
             }
             // All of the machine's addresses include the listed one.
             // Another one may be another name of the same.
-            if settings.clientAddressIsChosen, !Self.isWildcard(clientAddress), clientAddress != host {
+            if settings.clientAddressIsChosen, !HostText.isWildcard(clientAddress), clientAddress != host {
                 warnings.append("\(line)the client address \(host) counts, not clientPortAddress=\(clientAddress)")
             }
             clientPort = port
@@ -55,9 +55,9 @@ extension ServerConfiguration {
                 security.secureAddress = host
             }
         }
-        let isLocal = member.addresses.allSatisfy { Self.isLoopback($0.host) }
+        let isLocal = member.addresses.allSatisfy { HostText.isLoopback($0.host) }
         if settings.servesClients || hasSecurePort, security.secureAddress == nil, !isLocal,
-            Self.isLoopback(clientAddress)
+            HostText.isLoopback(clientAddress)
         {
             warnings.append(settings.place(of: "clientPort") + Self.onlyLocal(clientAddress))
         }
@@ -69,7 +69,9 @@ extension ServerConfiguration {
             !host.contains(";")
         else { return nil }
         // Two addresses can have the same port.
-        let isElsewhere = security.secureAddress.map { $0 != host && !Self.isWildcard($0) && !Self.isWildcard(host) }
+        let isElsewhere = security.secureAddress.map {
+            $0 != host && !HostText.isWildcard($0) && !HostText.isWildcard(host)
+        }
         return port == security.securePort && isElsewhere != true ? nil : (host, port)
     }
 
@@ -79,7 +81,9 @@ extension ServerConfiguration {
     func clientLines(after member: EnsembleMember?) -> StaticFile.ClientLines {
         guard let (host, port) = member.flatMap(plainAddress) else { return .kept }
         guard hasSecurePort else { return .dropped }
-        if hasPlainPort, port == clientPort, host == clientAddress || Self.isWildcard(clientAddress) { return .kept }
+        if hasPlainPort, port == clientPort, host == clientAddress || HostText.isWildcard(clientAddress) {
+            return .kept
+        }
         // What the line said at the start has to go into the file.
         return .pinned(ensemble?.me.flatMap(plainAddress))
     }
@@ -102,14 +106,8 @@ extension ServerConfiguration {
         ZooKeeperError(.badConfiguration, message: sentence)
     }
 
-    static func isWildcard(_ host: String) -> Bool { host == "0.0.0.0" || host == "::" }
-
     /// What to say of an address for clients that no other machine reaches; the end of that warning.
     package static func onlyLocal(_ address: String) -> String {
         "clients of other machines cannot connect to \(address); clientPortAddress=0.0.0.0 lets them"
-    }
-
-    static func isLoopback(_ host: String) -> Bool {
-        host == "localhost" || host == "::1" || host.hasPrefix("127.")
     }
 }

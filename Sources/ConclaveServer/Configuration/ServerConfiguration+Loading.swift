@@ -38,7 +38,7 @@ extension ServerConfiguration {
         configuration.ensemble?.files = files
         warnings += configuration.takeFolders(of: parser)
         // Members of ensembles are told when it is known which one this is.
-        if configuration.ensemble == nil, Self.isLoopback(configuration.clientAddress),
+        if configuration.ensemble == nil, HostText.isLoopback(configuration.clientAddress),
             parser.line(of: "clientPortAddress") == 0, configuration.security.secureAddress == nil
         {
             let line = parser.line(of: configuration.hasPlainPort ? "clientPort" : "secureClientPort")

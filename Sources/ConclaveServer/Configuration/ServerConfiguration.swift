@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveCore
 import ConclaveReplica
 

@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveIdentity
 import ConclaveTLS
 
@@ -60,7 +61,7 @@ struct TLSKeys: Sendable {
     func settings(ofServerAt hosts: [String]) throws(KeyProblem) -> (accepting: TLSSettings, dialling: TLSSettings?) {
         var accepting = try settings()
         let (hosts, isAsked) = (
-            hosts.filter { !ServerConfiguration.isWildcard($0) }, accepting.clientAuthentication != .some(.none)
+            hosts.filter { !HostText.isWildcard($0) }, accepting.clientAuthentication != .some(.none)
         )
         accepting.peersExpect = accepting.verifiesHost ? hosts : []
         guard let key = clientKeyStore.file else {

@@ -1,21 +1,73 @@
+import ConclaveAdmin
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
+import ConclaveTLS
+import ConclaveTransport
 import ConclaveWire
 
-/// What four-letter words and admin commands are told about the server.
-extension ServerDriver {
-    var uptimeMilliseconds: Int64 { SystemClock.now().milliseconds(since: started) }
-
-    func answer(word: String) -> String {
-        let facts = adminFacts()
-        let measured = word == "mntr" && facts.allows(word) ? metrics() : []
-        return AdminCommands.answer(word, machine: &replica.server, facts: facts, metrics: measured)
+/// Everything that admin commands, console and metrics get from the server.
+extension ServerDriver: AdminHost {
+    /// Complete when the ports for clients are open.
+    var adminConfiguration: AdminConfiguration {
+        let (http, ensemble) = (configuration.http, configuration.ensemble)
+        var admin = AdminConfiguration(
+            dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory)
+        (admin.http, admin.port, admin.securePort) = (http, port, securePort)
+        admin.words = WordCommands.words.filter(configuration.fourLetterWords.allows)
+        // With this word, clients of read-only servers find those that have a quorum.
+        if ensemble?.readOnlyModeEnabled == true { admin.words.insert("isro") }
+        admin.hostNames = TLSKeys.list(http.hosts) + [http.adminAddress, http.metricsAddress].compactMap(\.self)
+        admin.hostNames += ensemble?.me?.addresses.map(\.host) ?? []
+        admin.listenBacklog = configuration.listenBacklog
+        admin.maximumConnectionsPerAddress = configuration.maximumConnectionsPerAddress
+        admin.tickTimeMilliseconds = configuration.tickTimeMilliseconds
+        admin.sessionTimeoutMilliseconds = configuration.sessionTimeoutMilliseconds
+        admin.reservedDescriptors = DescriptorReserve.current.storageAndServers
+        admin.snapshotShortage = SnapshotRoom(directory: admin.snapshotFolder).shortage
+        return admin
     }
 
-    func adminFacts() -> AdminFacts {
-        AdminFacts(
-            configuration: configuration, port: port ?? -1, securePort: securePort ?? -1, now: SystemClock.now(),
-            wall: SystemClock.wallTime(), ensemble: replica.report, history: replica.historyID?.description)
+    var inspector: ServerInspector { replica.inspector }
+
+    var securityStatus: SecurityStatus {
+        var status = SecurityStatus()
+        status.needsCertificate = security.clients?.context.settings.clientAuthentication == .need
+        status.handshakes = (handshakes.count, handshakes.evictions)
+        status.stores = securityWatch.certificates.map { ($0.store.name, $0.deadlines) }
+        status.lostAuditLines = audit?.lostLines
+        return status
+    }
+
+    func answer(word: String) -> String { monitor.answer(word: word) }
+
+    func resetServerStatistics() { replica.server.resetServerStatistics() }
+    func resetConnectionStatistics() { replica.server.resetConnectionStatistics() }
+    func requestSnapshot() { replica.requestSnapshot() }
+    func advance(_ restoration: inout Restoration) { replica.advance(&restoration, at: moment) }
+
+    func beginWrite(_ request: ClientRequest, of caller: AdminCaller) -> ConnectionID {
+        replica.server.beginWrite(of: caller, request, at: moment)
+    }
+
+    func endWrite(_ id: ConnectionID, abandoning: Bool) -> ZooKeeperError.Code? {
+        guard abandoning || replica.server.isWriteOver(id) else { return nil }
+        return replica.server.endWrite(id, at: moment)
+    }
+
+    func admitCaller(_ outcome: TLSHandshake.Outcome, from address: String) -> AdmittedSocket? {
+        admit(outcome, at: .admin, from: address).map { ($0.socket, $0.tls, $0.identity) }
+    }
+
+    func trusts(_ peer: SocketAddress?) -> Bool { Self.refusal(of: "cons", from: peer, configuration.security) == nil }
+
+    func record(_ event: AdminEvent) {
+        switch event {
+        case .loggedIn(let identities): replica.server.admitted(identities, at: .admin)
+        case .refused(let refusal): refused(refusal)
+        case .audited(let entry): writeAudit(entry)
+        case .logged(let level, let message): log.record(ServerEvent(level, message))
+        }
     }
 }

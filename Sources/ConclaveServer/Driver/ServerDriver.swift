@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
@@ -17,7 +18,6 @@ final class ServerDriver {
 
     let loop: EventLoop
     let configuration: ServerConfiguration
-    let started: Instant
     var replica: ReplicaMachine
     var storageStatistics = StorageStatistics()
     var connections: [ConnectionID: ClientLink] = [:]
@@ -36,7 +36,7 @@ final class ServerDriver {
     /// Clients that the machine has not heard of yet.
     let handshakes: TLSAcceptor
     let securityWatch: SecurityWatch
-    private(set) lazy var monitor = Monitor(self)
+    private(set) lazy var monitor = Monitor(self, on: loop, adminConfiguration)
     /// The ports for clients, if there are such.
     private(set) var port: Int?
     private(set) var securePort: Int?
@@ -63,7 +63,6 @@ final class ServerDriver {
         self.replica = replica
         self.log = log
         self.ended = ended
-        started = SystemClock.now()
     }
 
     /// The moment of this turn of the loop.
@@ -102,7 +101,7 @@ final class ServerDriver {
                     onAccept: { [weak self] socket, peer in self?.accept(socket, peer, isSecure: isSecure) }))
         }
         watchSecurity()
-        try monitor.start(sockets.http)
+        try monitor.start(admin: sockets.http.admin, metrics: sockets.http.metrics)
         writeAudit(AuditEntry("serverStart", .success))
         replica.handle(.start, at: exactMoment)
         // Who waits for the start may ask for the role at once.

@@ -10,7 +10,7 @@ struct Sockets: Sendable {
     /// The same for the port that speaks only TLS.
     private(set) var secureClients: [Socket] = []
     private(set) var peers: [(port: PeerPort, socket: Socket)] = []
-    private(set) var http = HTTPDoors()
+    private(set) var http = HTTPListeners()
     /// What the server does without.
     private(set) var warnings: [String] = []
 

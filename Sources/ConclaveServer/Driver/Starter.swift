@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
@@ -94,7 +95,7 @@ enum Starter {
             ending.outcome.fire(error)
         }
         let server = ServerMachine(
-            options: options, tree: data.tree, commandWords: AdminCommands.words, at: SystemClock.moment())
+            options: options, tree: data.tree, commandWords: WordCommands.words, at: SystemClock.moment())
         var replica =
             if let ensemble = configuration.ensemble, let id = ensemble.myID {
                 EnsembleStarter.replica(configuration, ensemble, as: id, server, data)

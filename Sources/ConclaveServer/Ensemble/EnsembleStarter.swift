@@ -44,7 +44,7 @@ enum EnsembleStarter {
     /// Many systems have their own name lead to 127.0.1.1, where nobody else finds them.
     static func warnings(_ configuration: ServerConfiguration, listeningAt addresses: [SocketAddress]) -> [String] {
         guard let settings = configuration.ensemble, let me = settings.me, settings.configuration.members.count > 1,
-            let name = me.addresses.map(\.host).first(where: { !ServerConfiguration.isLoopback($0) }),
+            let name = me.addresses.map(\.host).first(where: { !HostText.isLoopback($0) }),
             let address = addresses.first, addresses.allSatisfy(\.isLoopback)
         else { return [] }
         let text = "\(name) resolves to \(address.host), where servers of other machines cannot connect"

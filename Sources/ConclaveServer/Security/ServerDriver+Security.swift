@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveKerberos
@@ -30,7 +31,7 @@ extension ServerDriver {
             replica.server.turnAway(id, error.description, at: moment)
         }
         peers?.closeRevoked()
-        monitor.closeRevoked()
+        monitor.closeRevoked(by: security.gatekeeper.revocation)
     }
 
     /// The machine hears of a client only when its handshake is over.

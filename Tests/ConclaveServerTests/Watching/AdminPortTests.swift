@@ -5,6 +5,7 @@ import Foundation
 import TestLanes
 import Testing
 
+@testable import ConclaveAdmin
 @testable import ConclaveServer
 
 @Suite(.live) struct AdminPortTests {
@@ -89,6 +90,22 @@ import Testing
             let chosen = try admin.ask("/metrics?name%5B%5D=updatelatency_count").body
             #expect(
                 chosen == "# HELP updatelatency updatelatency\n# TYPE updatelatency summary\nupdatelatency_count 2\n")
+        }
+    }
+
+    @Test("A list that takes several turns of the loop is whole and sorted", arguments: [0, 1])
+    func longLists(more: Int) async throws {
+        try await WatchedServer.run("forceSync=no") { admin in
+            let client = try RawClient.connected(port: admin.server.port)
+            let paths = (0..<(ListCommands.sliceCount + more)).map { "/\(1_000 + $0)" }
+            for path in paths.reversed() {
+                try client.create(NodePath(path), flags: 1)
+                try client.perform(.exists(path: NodePath(path), watch: true))
+            }
+            for (command, key) in ["dump": "session_id_to_ephemeral_paths", "wchc": "session_id_to_watched_paths"] {
+                let found = try admin.ask("/commands/" + command).object[key] as? [String: [String]]
+                #expect(found == ["\(client.session.session.rawValue)": paths])
+            }
         }
     }
 

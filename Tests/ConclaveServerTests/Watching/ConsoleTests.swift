@@ -5,6 +5,7 @@ import Foundation
 import TestLanes
 import Testing
 
+@testable import ConclaveAdmin
 @testable import ConclaveServer
 
 @Suite(.live) struct ConsoleTests {
@@ -23,7 +24,7 @@ import Testing
         return client
     }
 
-    @Test("No view and no command tells a name, data or a hash that the visitor could not read as a client")
+    @Test("No view and no command tells a name, data or a hash that the caller could not read as a client")
     func accessLists() async throws {
         try await WatchedServer.run { admin in
             let client = try make(

@@ -3,6 +3,7 @@ import ConclaveCore
 import ConclaveSystem
 import Testing
 
+@testable import ConclaveAdmin
 @testable import ConclaveServer
 
 @Suite struct HTTPTests {

@@ -4,7 +4,7 @@ import RecipeLayouts
 import TestLanes
 import Testing
 
-@testable import ConclaveServer
+@testable import ConclaveAdmin
 
 @Suite(.aside) struct RecipeSurveyTests {
     /// A node a second. `#7` stands for a sequence number, and `*` in front makes a node ephemeral.
@@ -58,7 +58,7 @@ import Testing
         ])
     func meanings(node: String, member: String) {
         let tree = tree(["/r", node])
-        let page = TreeSight(tree, identities: nil).recipesView(
+        let page = AuthorizedTreeView(tree, identities: nil).recipesView(
             survey(tree).result.found, at: WallTime(milliseconds: 0))
         #expect(page.text.contains(member))
     }
@@ -67,7 +67,7 @@ import Testing
     func longLine() throws {
         let limit = HTTPLimits.contenders.value
         let tree = tree(["/l"] + (1...limit).map { "*/l/latch-#\($0)" } + ["*/l/latch-#0"])
-        let standing = try #require(survey(tree).result.found.first).standing(TreeSight(tree, identities: nil))
+        let standing = try #require(survey(tree).result.found.first).standing(AuthorizedTreeView(tree, identities: nil))
         #expect(standing.waiters == limit && standing.entries.count == limit)
         #expect(standing.entries[0].node == tree.find("/l/latch-0000000000"))
     }
@@ -79,8 +79,8 @@ import Testing
         let (result, slices) = survey(tree)
         #expect(result.totals[.lock]?.count == limit + more && result.found.count == limit)
         #expect(result.isCut == (more > 0) && slices > 20)
-        let page = TreeSight(tree, identities: []).recipesView(result.found, at: WallTime(milliseconds: 0))
-        #expect(page.text.hasSuffix("\"next\" : \"/\(10_000 + TreeSight.cardLimit)\"\n}"))
+        let page = AuthorizedTreeView(tree, identities: []).recipesView(result.found, at: WallTime(milliseconds: 0))
+        #expect(page.text.hasSuffix("\"next\" : \"/\(10_000 + AuthorizedTreeView.cardLimit)\"\n}"))
     }
 
     @Test("A path past the limit is not listed", arguments: [0, 1])

@@ -4,6 +4,7 @@ import Foundation
 import TestLanes
 import Testing
 
+@testable import ConclaveAdmin
 @testable import ConclaveServer
 
 @Suite("A server's files over the admin port", .live) struct ServedFilesTests {

@@ -1,0 +1,86 @@
+import ConclaveCore
+import ConclaveIdentity
+import ConclaveReplica
+import ConclaveSystem
+import ConclaveTree
+
+/// Decides who asks at the admin port, and what they may see.
+struct AdminAccess {
+    private let context: AdminContext
+
+    init(_ context: AdminContext) { self.context = context }
+
+    func caller(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) -> AdminCaller {
+        let (address, options) = (connection.peer?.javaHost ?? "local", context.server.options)
+        var caller = AdminCaller(address: address, subject: try? connection.identity?.get(), options)
+        if case .failure(let error) = connection.identity { caller.doubt = error.description }
+        // Those two are meant for a proxy in front of this port.
+        if let proof = request["authorization"], !proof.hasPrefix("Basic "), !proof.hasPrefix("Bearer ") {
+            do { try caller.prove(proof, options) } catch {
+                throw refuse(caller, HTTPError(401, "Not authenticated"), because: error.description)
+            }
+        }
+        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        if caller.isSuper || caller.has(.x509) || caller.has(.sasl),
+            exchange(&connection.loggedIdentities, with: caller.identities) != caller.identities
+        {
+            context.host.record(.loggedIn(caller.identities))
+        }
+        return caller
+    }
+
+    /// Counts and logs a refusal.
+    ///
+    /// - Parameter reason: for the log, where the answer does not tell it.
+    private func refuse(_ caller: AdminCaller, _ error: HTTPError, because reason: String? = nil) -> HTTPError {
+        let names = caller.identities.filter { [.x509, .sasl].contains(Scheme(rawValue: $0.scheme)) }
+        let who =
+            names.isEmpty ? "" : " (it is \(names.map(AccessControl.publicName).joined(separator: ", ").prefix(300)))"
+        let text = (reason ?? error.message ?? "") + who + (caller.doubt.map { ": " + $0 } ?? "")
+        context.host.record(.refused(AccessRefusal(at: .admin, address: caller.address, text)))
+        return error
+    }
+
+    /// Refuses whom the ports for clients would refuse.
+    func admit(_ caller: AdminCaller) throws(HTTPError) {
+        let options = context.server.options
+        guard caller.isAdmitted(options) else {
+            let schemes = options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
+            throw refuse(
+                caller, HTTPError(401, "this server shows nodes only to an identity of the scheme \(schemes)"))
+        }
+        guard context.configuration.port == nil else { return }
+        guard context.configuration.securePort != nil else {
+            throw HTTPError(403, "this server has no port for clients, and shows no nodes")
+        }
+        guard !context.host.securityStatus.needsCertificate || caller.has(.x509) else {
+            throw refuse(
+                caller, HTTPError(401, "this server shows nodes only to a certificate, over HTTPS (admin.forceHttps)"))
+        }
+    }
+
+    /// Sessions, addresses and settings are told where the four-letter words tell them, and to the super user.
+    func requireTrust(_ caller: AdminCaller, _ connection: HTTPConnection) throws(HTTPError) {
+        guard !caller.isSuper, !context.host.trusts(connection.peer) else { return }
+        let text = "this is answered only on the server's own machine and to the super user (conclave.wordsFrom)"
+        throw refuse(caller, HTTPError(403, text))
+    }
+
+    func requireSuperUser(for command: AdminCommand, _ request: HTTPRequest, _ caller: AdminCaller) throws(HTTPError) {
+        // A certificate alone is not enough: a browser shows it unasked.
+        let reason = "\(command.rawValue) is for the super user"
+        guard request["authorization"] != nil else {
+            let error = HTTPError(401, "Auth info is missing for the command")
+            throw refuse(caller, error, because: reason + ", with the header Authorization")
+        }
+        guard caller.isSuper else {
+            context.host.record(.audited(caller.auditEntry(command.rawValue, .failure)))
+            throw refuse(caller, HTTPError(403, "Not authorized"), because: reason)
+        }
+    }
+
+    func view(for caller: AdminCaller) -> AuthorizedTreeView {
+        let server = context.server
+        return AuthorizedTreeView(server.tree, identities: server.options.skipACL ? nil : caller.identities)
+    }
+}

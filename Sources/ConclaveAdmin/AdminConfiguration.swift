@@ -1,0 +1,28 @@
+import ConclaveStorage
+
+/// What this module needs of a running server's configuration.
+package struct AdminConfiguration: Sendable {
+    package var http = HTTPSettings()
+    /// The four-letter words that are answered.
+    package var words: Set<String> = []
+    /// Those under which browsers may ask, besides `localhost` and numeric addresses.
+    package var hostNames: [String] = []
+    /// The ports for clients, if there are such.
+    package var port: Int?
+    package var securePort: Int?
+    package var listenBacklog: Int?
+    package var maximumConnectionsPerAddress = 0
+    package var tickTimeMilliseconds = 0
+    package var sessionTimeoutMilliseconds = 0...0
+    /// How many file descriptors HTTP connections must leave free.
+    package var reservedDescriptors = 0
+    /// Says what is missing to write a snapshot of so many bytes. Blocks.
+    package var snapshotShortage: @Sendable (Int64) -> String? = { _ in nil }
+    package let snapshotFolder: String
+    let logFolder: String
+
+    package init(dataDirectory: String, logDirectory: String) {
+        snapshotFolder = dataDirectory + "/" + FileName.versionDirectory
+        logFolder = logDirectory + "/" + FileName.versionDirectory
+    }
+}

@@ -1,0 +1,147 @@
+import ConclaveCore
+import ConclaveReplica
+import ConclaveTree
+
+/// The part of an answer that is made off the loop.
+typealias AnswerJob = @Sendable () throws -> JSONObject
+
+/// Commands whose answers grow with the server. The loop applies the ACLs, and the worker sorts and writes the list.
+struct ListCommands {
+    typealias Answer = (connection: HTTPConnection, send: (@escaping AnswerJob) -> Void)
+
+    /// How many paths are checked in one turn of the loop.
+    static let sliceCount = 500
+
+    private let context: AdminContext
+    private let worker: AdminWorker
+    private let access: AdminAccess
+
+    init(_ context: AdminContext, _ worker: AdminWorker) {
+        self.context = context
+        self.worker = worker
+        access = AdminAccess(context)
+    }
+
+    func connections(isBrief: Bool) throws(HTTPError) -> AnswerJob {
+        try requireFew(context.server.statistics.connections, "connections")
+        let all = context.server.connections()
+        return {
+            let list = { (isSecure: Bool) in
+                all.filter { $0.isEncrypted == isSecure }.map { $0.object(isBrief: isBrief) }
+            }
+            return ["connections": list(false), "secure_connections": list(true)]
+        }
+    }
+
+    func watchSummary() -> AnswerJob {
+        let watches = context.server.watches
+        return {
+            let summary = watches.summary
+            return [
+                "num_connections": summary.watchers, "num_paths": summary.paths, "num_total_watches": summary.watches,
+            ]
+        }
+    }
+
+    func watches(byPath: Bool, _ caller: AdminCaller, to answer: Answer) throws(HTTPError) {
+        try access.admit(caller)
+        let watches = context.server.watches
+        try requireFew(watches.count, "watches")
+        let sessions = context.server.sessionsOfWatchers()
+        worker.run(
+            { watches.watchersByPath }, failed: { error in answer.send { throw error } },
+            then: { all in
+                select(from: all, for: caller, to: answer) { view, watch in
+                    guard view.mayList(watch.path) else { return nil }
+                    // A node that was deleted meanwhile has taken its ACL along, and its watches.
+                    guard view.tree.find(watch.path) != nil || isWatched(watch.path, by: watch.watchers) else {
+                        return nil
+                    }
+                    return (watch.path.text, watch.watchers.compactMap { sessions[$0]?.rawValue })
+                } then: { (listed: [(String, [Int64])]) in
+                    byPath ? ["path_to_session_ids": JSONObject(listed)] : Self.bySession(listed)
+                }
+            })
+    }
+
+    func dump(_ caller: AdminCaller, to answer: Answer) throws(HTTPError) {
+        try access.admit(caller)
+        let tree = context.server.tree
+        try requireFew(tree.sessions.count + tree.ephemeralCount, "sessions and ephemeral nodes")
+        let expiries = context.server.expiries().global
+        let nodes = tree.sessionsWithEphemerals.flatMap { owner in
+            tree.ephemerals(of: owner, limit: .max).map { (owner: owner, slot: Int($0.rawValue)) }
+        }
+        select(from: nodes, for: caller, to: answer) { view, entry -> (SessionID, NodePath)? in
+            // The slot may hold another node by now.
+            guard let node = view.tree.node(inSlot: entry.slot), view.stat(of: node)?.ephemeralOwner == entry.owner
+            else { return nil }
+            return view.path(of: node).map { (entry.owner, $0) }
+        } then: { listed in
+            let times = expiries.map { ("\($0.deadline.milliseconds)", $0.sessions.map(\.rawValue)) }
+            let owners = Dictionary(grouping: listed, by: \.0).sorted { $0.key < $1.key }
+            let paths = owners.map { ("\($0.rawValue)", $1.map(\.1).sorted().map(\.text)) }
+            return [
+                "expiry_time_to_session_ids": JSONObject(times), "session_id_to_ephemeral_paths": JSONObject(paths),
+            ]
+        }
+    }
+
+    /// Keeps what the caller may see, a slice in each turn of the loop. The tree is not held between turns.
+    private func select<Entry, Listed: Sendable>(
+        from all: [Entry], for caller: AdminCaller, to answer: Answer,
+        _ visible: @escaping (AuthorizedTreeView, Entry) -> Listed?,
+        then format: @escaping @Sendable ([Listed]) -> JSONObject
+    ) {
+        var (rest, listed) = (all[...], [Listed]())
+        context.repeating(everyMilliseconds: 1) {
+            guard answer.connection.isOpen else { return true }
+            // A tree that is being replaced lacks the ACLs that close a path.
+            guard context.server.role != .none else {
+                answer.send { throw HTTPError(200, "This ZooKeeper instance is not currently serving requests") }
+                return true
+            }
+            let view = access.view(for: caller)
+            listed += rest.prefix(Self.sliceCount).compactMap { visible(view, $0) }
+            rest = rest.dropFirst(Self.sliceCount)
+            if rest.isEmpty { answer.send { [listed] in format(listed) } }
+            return rest.isEmpty
+        }
+    }
+
+    private func isWatched(_ path: NodePath, by watchers: [UInt64]) -> Bool {
+        let watches = context.server.watches
+        return watchers.contains { !watches.modes(path, for: $0).isEmpty }
+    }
+
+    private static func bySession(_ watches: [(String, [Int64])]) -> JSONObject {
+        var paths: [Int64: [String]] = [:]
+        for (path, sessions) in watches {
+            for session in sessions { paths[session, default: []].append(path) }
+        }
+        return ["session_id_to_watched_paths": JSONObject(paths.sorted { $0.key < $1.key }.map { ("\($0)", $1) })]
+    }
+
+    private func requireFew(_ count: Int, _ things: String) throws(HTTPError) {
+        guard count > HTTPLimits.listed.value else { return }
+        throw HTTPError(200, "there are \(count) \(things), and a command lists \(HTTPLimits.listed.value) at most")
+    }
+}
+
+extension ConnectionReport {
+    fileprivate func object(isBrief: Bool) -> JSONObject {
+        let brief: JSONObject = [
+            "remote_socket_address": peer, "interest_ops": interest, "outstanding_requests": outstanding,
+            "packets_received": statistics.received, "packets_sent": statistics.sent,
+        ]
+        guard !isBrief else { return brief }
+        return brief.adding([
+            "session_id": (session ?? SessionID.none).rawValue, "last_operation": statistics.lastOperation,
+            "established": established.milliseconds, "session_timeout": sessionTimeoutMilliseconds,
+            "last_cxid": statistics.lastXid, "last_zxid": statistics.lastZxid.rawValue,
+            "last_response_time": statistics.lastResponse.milliseconds,
+            "last_latency": statistics.lastLatencyMilliseconds, "min_latency": statistics.latency.minimum,
+            "avg_latency": Int64(statistics.latency.average), "max_latency": statistics.latency.maximum,
+        ])
+    }
+}

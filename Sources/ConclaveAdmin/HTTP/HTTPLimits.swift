@@ -1,0 +1,72 @@
+import ConclaveCore
+
+/// The limits of the admin port, the port for Prometheus and the console.
+package enum HTTPLimits {
+    package static let head = Limit(
+        "request line and headers", 8_192, .bytes, beyond: "Status 431.", reason: "They wait in memory until they end.")
+
+    static let connections = Limit(
+        "connections at one HTTP port", 50, .connections,
+        beyond: "The one that has been idle longest is closed. If all wait for the server, the new one is.",
+        reason: "Idle browsers must not keep a probe out.")
+
+    static let idleTime = Limit(
+        "wait for a request, or for an answer to be read", 30, .seconds, setting: "admin.idleTimeout",
+        beyond: "The server closes the connection.", reason: "Apache's default.")
+
+    static let listed = Limit(
+        "watches, sessions or connections that a command lists", 100_000, .items,
+        beyond: "The command answers with an error.", reason: "The answer is made in memory.")
+
+    package static let answer = Limit(
+        "answer of a command", 67_108_864, .bytes, beyond: "Status 503.", reason: "It waits in memory until it is read."
+    )
+
+    static let upload = Limit(
+        "snapshot that is restored over HTTP", 4_294_967_296, .bytes, beyond: "Status 413. Restore from files.",
+        reason: "The old and the new tree are in memory together.")
+
+    package static let filePart = Limit(
+        "part of a file that a backup reads over HTTP", 1_048_576, .bytes,
+        beyond: "Status 400. `conclave backup` asks for several parts.", reason: "Other commands wait while it is read."
+    )
+
+    static let openFiles = Limit(
+        "files that a backup keeps open over HTTP", 160, .items, beyond: "Status 429. `conclave backup` tries again.",
+        reason: "Each takes a descriptor of the server.")
+
+    package static let fileAnswerTime = Limit(
+        "wait of a backup for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
+        reason: "A silent link must not stop a backup unnoticed.")
+
+    static let data = Limit(
+        "data that the console shows or writes", 65_536, .bytes,
+        beyond: "It shows the beginning, and does not write.", reason: "Clients wait while a view is made.")
+
+    static let path = Limit(
+        "path that the admin port lists", 2_048, .bytes, beyond: "The node is left out, or its name is cut.",
+        reason: "It has to fit into a request line.")
+
+    static let recipes = Limit(
+        "recipes that the console lists", 5_000, .items, beyond: "The console says so. Metrics count all.",
+        reason: "Their paths are kept and sorted.")
+
+    static let contenders = Limit(
+        "contenders of one recipe that the console and metrics look at", 500, .nodes,
+        beyond: "The others count as waiting.", reason: "Clients wait while they are sorted.")
+
+    static let sessions = Limit(
+        "sessions that the console lists", 5_000, .sessions, beyond: "The others are found by their id.",
+        reason: "Clients wait while they are sorted.")
+
+    /// For the page of all limits.
+    package static let all: [(title: String, limits: [Limit])] = [
+        (
+            "Admin port and console",
+            [
+                head, connections, idleTime, listed, answer, upload, filePart, openFiles, fileAnswerTime, data, path,
+                recipes, contenders, sessions,
+            ]
+        )
+    ]
+}

@@ -1,0 +1,111 @@
+import ConclaveCore
+import ConclaveIdentity
+import ConclaveSystem
+import ConclaveTLS
+import ConclaveTransport
+
+/// The listening sockets of one HTTP port, and its keys.
+package struct HTTPListener: Sendable {
+    package let sockets: [Socket]
+    package let tls: TLSSource?
+    let allowsPlain: Bool
+    package let port: Int?
+    package let isOnLoopback: Bool
+
+    package init(_ sockets: [Socket], tls: TLSSource?, allowsPlain: Bool) {
+        (self.sockets, self.tls, self.allowsPlain) = (sockets, tls, allowsPlain)
+        port = sockets.first?.localAddress.map { Int($0.port) }
+        isOnLoopback = sockets.allSatisfy { $0.localAddress?.isLoopback == true }
+    }
+}
+
+/// A connection after its handshake, with the id of its certificate or the reason why that does not count.
+package typealias AdmittedSocket = (socket: Socket, tls: TLSEngine?, identity: Result<String, SecurityError>?)
+
+/// Accepts HTTP connections on the server's loop, and hands their requests to a handler.
+final class HTTPPort {
+    /// Answers now or later, or throws.
+    typealias Handler = (HTTPRequest, HTTPConnection) throws(HTTPError) -> Void
+    /// Decides what becomes of a handshake; `nil` if its socket is closed.
+    typealias Admission = (TLSHandshake.Outcome, SocketAddress?) -> AdmittedSocket?
+
+    let loop: EventLoop
+    let idleMilliseconds: Int64
+    private let listener: HTTPListener
+    private let origins: OriginRules
+    private let handshakes: TLSAcceptor
+    private let admission: Admission
+    private var handler: Handler?
+    private var acceptors: [Listener] = []
+    private(set) var connections: [HTTPConnection] = []
+
+    init(
+        _ listener: HTTPListener, loop: EventLoop, idleMilliseconds: Int, reservedDescriptors: Int,
+        origins: OriginRules, admission: @escaping Admission,
+        handler: @escaping Handler
+    ) throws(SystemError) {
+        self.listener = listener
+        self.loop = loop
+        self.idleMilliseconds = Int64(idleMilliseconds)
+        self.origins = origins
+        self.admission = admission
+        self.handler = handler
+        handshakes = TLSAcceptor(loop: loop)
+        for socket in listener.sockets {
+            acceptors.append(
+                try Listener(
+                    loop: loop, socket: socket, reservedCount: reservedDescriptors,
+                    onAccept: { [weak self] socket, peer in self?.accept(socket, peer) }))
+        }
+    }
+
+    func close() {
+        handler = nil
+        for acceptor in acceptors { acceptor.close() }
+        handshakes.close()
+        for connection in connections { connection.close() }
+    }
+
+    func handle(_ request: HTTPRequest, on connection: HTTPConnection) {
+        do throws(HTTPError) {
+            guard request.method != "TRACE" else { throw HTTPError(403, "TRACE is not answered") }
+            try origins.check(request, isOnLoopback: listener.isOnLoopback)
+            try handler?(request, connection)
+        } catch {
+            connection.respond(error.response())
+        }
+    }
+
+    func forget(_ connection: HTTPConnection) { connections.removeAll { $0 === connection } }
+
+    private func accept(_ socket: Socket, _ peer: SocketAddress?) {
+        guard connections.count + handshakes.count < HTTPLimits.connections.value || makeRoom() else {
+            return socket.close()
+        }
+        guard let tls = listener.tls else { return serve((socket, nil, nil), peer) }
+        handshakes.accept(socket, tls.context, allowsPlain: listener.allowsPlain) { [self] outcome in
+            if let admitted = admission(outcome, peer) { serve(admitted, peer) }
+        }
+    }
+
+    private func serve(_ admitted: AdmittedSocket, _ peer: SocketAddress?) {
+        // It fails for a socket that the peer has reset already, and has closed it then.
+        guard let connection = try? HTTPConnection(admitted.socket, peer: peer, tls: admitted.tls, port: self) else {
+            return
+        }
+        connection.identity = admitted.identity
+        connections.append(connection)
+    }
+
+    private func makeRoom() -> Bool {
+        let idle = connections.compactMap { connection in connection.idleSince.map { (connection, since: $0) } }
+        if handshakes.count > idle.count {
+            handshakes.makeRoom()
+            return true
+        }
+        guard let (oldest, _) = idle.min(by: { $0.since < $1.since }) else { return false }
+        oldest.close()
+        forget(oldest)
+        return true
+    }
+}

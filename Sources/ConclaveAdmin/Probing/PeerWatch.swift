@@ -1,0 +1,55 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveReplica
+import ConclaveTransport
+
+/// Asks the other members `srvr` while somebody looks at the console: a follower knows nothing of them otherwise.
+final class PeerWatch {
+    private static let roundMilliseconds: Int64 = 1_000
+    /// Older answers are not shown.
+    private static let keptMilliseconds: Int64 = 6_000
+
+    private let loop: EventLoop
+    private var last: (asked: Instant, statuses: [ServerID: ServerStatus])?
+    private var awaited = 0
+
+    init(loop: EventLoop) { self.loop = loop }
+
+    /// What all said at one moment, this server included. Begins the next round if it is due.
+    func statuses(of report: ReplicaReport, own: ServerStatus, clientPort: Int?) -> [ServerID: ServerStatus] {
+        let age = last.map { loop.now.milliseconds(since: $0.asked) } ?? .max
+        if awaited == 0, age >= Self.roundMilliseconds, let clientPort { ask(report, own, clientPort) }
+        guard let last, age < Self.keptMilliseconds else { return [report.myID: own] }
+        return last.statuses
+    }
+
+    private func ask(_ report: ReplicaReport, _ own: ServerStatus, _ clientPort: Int) {
+        let (asked, members) = (loop.now, report.configuration.members)
+        var statuses = [report.myID: own]
+        for member in members where member.id != report.myID {
+            guard let (host, port) = Self.address(of: member, among: members, ownPort: clientPort) else { continue }
+            awaited += 1
+            WordProbe.ask("srvr", host: host, port: port, on: loop, timeoutMilliseconds: Self.roundMilliseconds) {
+                [self] answer in
+                statuses[member.id] = ServerStatus(answer)
+                awaited -= 1
+                if awaited == 0 { last = (asked, statuses) }
+            }
+        }
+    }
+
+    /// Where the list names no port for clients, a server with a host of its own is taken to have the same as this one.
+    static func address(of member: EnsembleMember, among all: [EnsembleMember], ownPort: Int) -> (String, UInt16)? {
+        guard let host = member.addresses.first?.host else { return nil }
+        let isAlone = all.count { $0.addresses.first?.host == host } == 1
+        guard let port = (member.clientPort ?? (isAlone ? ownPort : nil)).flatMap(UInt16.init(exactly:)) else {
+            return nil
+        }
+        // Another machine's loopback would be this server itself.
+        let named = member.clientHost.flatMap {
+            HostText.isWildcard($0)
+                || HostText.isLoopback($0) && !HostText.isLoopback(host) ? nil : $0
+        }
+        return (named ?? host, port)
+    }
+}

@@ -1,0 +1,67 @@
+import ConclaveCore
+import ConclaveIdentity
+import ConclaveTree
+
+/// Somebody who asks at the admin port, with the identities that the same proofs give at the client port.
+package struct AdminCaller: Sendable {
+    package let address: String
+    package private(set) var identities: [Identity]
+    /// Why the certificate that it has shown is none of them.
+    package var doubt: String?
+
+    /// - Parameter subject: the id of a verified certificate.
+    package init(address: String, subject: String? = nil, _ options: ServerOptions) {
+        self.address = address
+        identities = [Identity(scheme: Scheme.ip.rawValue, id: address)]
+        guard let subject, !subject.isEmpty else { return }
+        identities += options.access.identities(.x509, subject)
+    }
+
+    package var isSuper: Bool { has(.superUser) }
+    /// Whether it has shown more than its address.
+    package var isSignedIn: Bool { identities.count > 1 }
+
+    package func has(_ scheme: Scheme) -> Bool { identities.contains { $0.scheme == scheme.rawValue } }
+
+    /// Whether it has an identity that the server demands, or needs none.
+    package func isAdmitted(_ options: ServerOptions) -> Bool {
+        options.access.requiredSchemes.isEmpty || options.access.requiredSchemes.contains(where: has)
+    }
+
+    /// Takes `digest USER:PASSWORD`, `sasl USER:PASSWORD`, `x509` or `ip`.
+    /// - Throws: why it is not accepted, for the log.
+    package mutating func prove(_ authorization: String, _ options: ServerOptions) throws(SecurityError) {
+        let name = authorization.utf8.prefix { $0 != UInt8(ascii: " ") }
+        let credential = Array(authorization.utf8.dropFirst(name.count + 1))
+        let scheme = Scheme(rawValue: String(decoding: name, as: UTF8.self))
+        let hasName = credential.contains(UInt8(ascii: ":"))
+        switch scheme {
+        case .ip, .x509: guard has(scheme) else { throw SecurityError("it has no certificate that counts") }
+        case .digest where options.digestAuthentication && hasName:
+            identities +=
+                AccessControl.authenticate(
+                    scheme: scheme.rawValue, credential: credential, algorithm: options.digestAlgorithm,
+                    superDigest: options.superDigest, peerAddress: address) ?? []
+        case .sasl where hasName:
+            let user = credential.prefix { $0 != UInt8(ascii: ":") }
+            let (logins, name) = (options.access.logins, String(decoding: user, as: UTF8.self))
+            // Keyed hashes: how long the comparison takes tells nothing about the password.
+            let hash = { (password: [UInt8]) in SHA2.hash256(options.access.secret + password) }
+            let given = hash(Array(credential.dropFirst(user.count + 1)))
+            guard logins.passwords(of: user).contains(where: { hash(Array(($0 ?? "").utf8)) == given && $0 != nil })
+            else { throw SecurityError(logins.reasonToRefuse(name)) }
+            identities += options.access.identities(.sasl, name)
+        // The header may be nothing but a secret.
+        default:
+            throw SecurityError(
+                "its header Authorization is not SCHEME USER:PASSWORD, with a scheme that this server takes")
+        }
+    }
+
+    /// A line for the audit log about something that it has asked for.
+    package func auditEntry(_ operation: String, _ outcome: AuditEntry.Outcome) -> AuditEntry {
+        var entry = AuditEntry(operation, outcome)
+        entry.identities = identities
+        return entry
+    }
+}

@@ -75,10 +75,12 @@ let package = Package(
                 "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
             ],
             swiftSettings: strict),
+        .target(name: "CConclaveConsole", exclude: ["Page"]),
         .target(
             name: "ConclaveAdmin",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
+                "CConclaveConsole", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus",
+                "ConclaveReplica",
                 "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
                 "RecipeLayouts",
             ],

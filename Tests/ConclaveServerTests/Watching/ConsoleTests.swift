@@ -24,6 +24,17 @@ import Testing
         return client
     }
 
+    @Test(
+        "The page holds each file as it is on disk, and its policy lets that run",
+        arguments: [("css", "style"), ("js", "script")])
+    func page(ending: String, tag: String) throws {
+        let path = "../../../Sources/CConclaveConsole/Page/console." + ending
+        let file = try String(contentsOf: URL(filePath: path, relativeTo: URL(filePath: #filePath)), encoding: .utf8)
+        let (page, policy) = (String(bytes: ConsolePage.response.body), ConsolePage.response.policy)
+        #expect(page.contains(">\(file)</\(tag)>") && !page.contains("console." + ending) && !file.contains("</" + tag))
+        #expect(policy.contains("\(tag)-src 'sha256-\(Base64.encode(SHA2.hash256(Array(file.utf8))))'"))
+    }
+
     @Test("No view and no command tells a name, data or a hash that the caller could not read as a client")
     func accessLists() async throws {
         try await WatchedServer.run { admin in

@@ -48,8 +48,14 @@ let package = Package(
         .target(
             name: "ConclaveReplica",
             dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
+                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
                 "ConclaveIdentity",
+            ],
+            swiftSettings: pure),
+        .target(
+            name: "ConclaveBackup",
+            dependencies: [
+                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "RecipeLayouts",
             ],
             swiftSettings: pure),
 
@@ -107,7 +113,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem",
+                "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
+                "ConclaveStorage", "ConclaveSystem",
                 "ConclaveClient",
                 "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
@@ -174,7 +181,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveReplicaTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
+                "ConclaveBackup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
+                "ConclaveConsensus",
                 "ConclaveReplica", "ConclaveIdentity",
                 "ConclaveSimulator", "TestLanes",
             ],
@@ -196,7 +204,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveServerTests",
             dependencies: [
-                "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus",
+                "ConclaveCommandKit", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
+                "ConclaveConsensus",
                 "ConclaveReplica",
                 "ConclaveSystem",
                 "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree",
@@ -234,7 +243,7 @@ let package = Package(
         .testTarget(
             name: "ConclaveCommandTests",
             dependencies: [
-                "ConclaveAdmin", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "ConclaveBackup", "ConclaveAdmin", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "ConclaveCommandKit", "Recipes",
                 "TestLanes",
             ],

@@ -1,3 +1,4 @@
+import ConclaveBackup
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveCore

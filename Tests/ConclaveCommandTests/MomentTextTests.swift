@@ -1,3 +1,4 @@
+import ConclaveBackup
 import ConclaveCommandKit
 import ConclaveCore
 import Testing

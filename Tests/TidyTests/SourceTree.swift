@@ -35,7 +35,7 @@ struct SourceTree {
 
     static let pureModules = [
         "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveStorage", "ConclaveSession",
-        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts",
+        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup",
     ]
 }
 

@@ -77,15 +77,12 @@ final class SnapshotUpload: Sendable {
 
     /// Reads and checks all of it.
     func tree(_ options: TreeOptions) throws -> DataTree {
-        guard let name = FileName.snapshot(FileName.snapshot(.zero)) else {
-            preconditionFailure("snapshot.0 is a name")
-        }
         let refusal = { (reason: String) in
             HTTPError(400, "the body is no usable snapshot, and nothing has changed: \(reason)")
         }
         var loader = TreeLoader(options: options)
         do {
-            _ = try StoredFile.readSnapshot(path, name: name, disk: FileDisk(), into: &loader)
+            _ = try StoredFile.readSnapshot(path, name: SnapshotName(.zero), disk: FileDisk(), into: &loader)
         } catch {
             throw refusal(error.message)
         }

@@ -1,6 +1,6 @@
+import ConclaveBackup
 import ConclaveClient
 import ConclaveCore
-import ConclaveServer
 import ConclaveStorage
 import ConclaveSystem
 

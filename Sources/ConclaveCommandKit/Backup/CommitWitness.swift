@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveServer
 import ConclaveSystem
 import Synchronization
 

@@ -1,5 +1,5 @@
+import ConclaveBackup
 import ConclaveCore
-import ConclaveServer
 import ConclaveStorage
 import ConclaveSystem
 

@@ -1,6 +1,6 @@
+import ConclaveBackup
 import ConclaveClient
 import ConclaveCore
-import ConclaveStorage
 import ConclaveSystem
 import Recipes
 

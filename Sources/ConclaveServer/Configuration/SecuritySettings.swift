@@ -73,6 +73,9 @@ extension ServerConfiguration {
 
     var secureAddress: String { security.secureAddress ?? clientAddress }
 
+    /// Where clients connect with TLS only; `nil` without such a port.
+    package var secureEndpoint: (host: String, port: Int)? { security.securePort.map { (secureAddress, $0) } }
+
     /// Where clients connect to ``ZooKeeperServer/port``.
     var mainAddress: String { hasPlainPort || !hasSecurePort ? clientAddress : secureAddress }
 }

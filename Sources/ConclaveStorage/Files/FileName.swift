@@ -102,3 +102,8 @@ package struct SnapshotName: Equatable, Sendable {
     package let zxid: Zxid
     package let compression: SnapshotCompression
 }
+
+extension SnapshotName {
+    /// Without compression.
+    package init(_ zxid: Zxid) { self.init(name: FileName.snapshot(zxid), zxid: zxid, compression: .none) }
+}

@@ -1,26 +1,28 @@
 import ConclaveCore
 
 /// A disk whose failures are storage errors, with the few compound operations that the formats need.
-struct Volume<D: Disk> {
-    var disk: D
+package struct Volume<D: Disk> {
+    package var disk: D
 
-    mutating func list(_ directory: String) throws(StorageError) -> [String] {
+    package init(disk: D) { self.disk = disk }
+
+    package mutating func list(_ directory: String) throws(StorageError) -> [String] {
         do { return try disk.list(directory) } catch { throw StorageError(error) }
     }
 
-    mutating func exists(_ path: String) throws(StorageError) -> Bool {
+    package mutating func exists(_ path: String) throws(StorageError) -> Bool {
         do { return try disk.exists(path) } catch { throw StorageError(error) }
     }
 
-    mutating func synchronizeDirectory(_ directory: String) throws(StorageError) {
+    package mutating func synchronizeDirectory(_ directory: String) throws(StorageError) {
         do { try disk.synchronizeDirectory(directory) } catch { throw StorageError(error) }
     }
 
-    mutating func open(_ path: String) throws(StorageError) -> D.File {
+    package mutating func open(_ path: String) throws(StorageError) -> D.File {
         do { return try disk.open(path) } catch { throw StorageError(error) }
     }
 
-    mutating func openForWriting(_ path: String) throws(StorageError) -> D.File {
+    package mutating func openForWriting(_ path: String) throws(StorageError) -> D.File {
         do { return try disk.openForWriting(path) } catch { throw StorageError(error) }
     }
 
@@ -28,19 +30,19 @@ struct Volume<D: Disk> {
         do { return try disk.create(path) } catch { throw StorageError(error) }
     }
 
-    mutating func close(_ file: D.File) { disk.close(file) }
+    package mutating func close(_ file: D.File) { disk.close(file) }
 
-    mutating func size(of file: D.File) throws(StorageError) -> Int64 {
+    package mutating func size(of file: D.File) throws(StorageError) -> Int64 {
         do { return try disk.size(of: file) } catch { throw StorageError(error) }
     }
 
-    mutating func read(
+    package mutating func read(
         _ file: D.File, at offset: Int64, count: Int, into buffer: inout [UInt8]
     ) throws(StorageError) -> Int {
         do { return try disk.read(file, at: offset, count: count, into: &buffer) } catch { throw StorageError(error) }
     }
 
-    mutating func write(_ file: D.File, _ bytes: Span<UInt8>, at offset: Int64) throws(StorageError) {
+    package mutating func write(_ file: D.File, _ bytes: Span<UInt8>, at offset: Int64) throws(StorageError) {
         do { try disk.write(file, bytes, at: offset) } catch { throw StorageError(error) }
     }
 
@@ -48,19 +50,19 @@ struct Volume<D: Disk> {
         do { try disk.preallocate(file, size: size) } catch { throw StorageError(error) }
     }
 
-    mutating func truncate(_ file: D.File, to size: Int64) throws(StorageError) {
+    package mutating func truncate(_ file: D.File, to size: Int64) throws(StorageError) {
         do { try disk.truncate(file, to: size) } catch { throw StorageError(error) }
     }
 
-    mutating func synchronize(_ file: D.File) throws(StorageError) {
+    package mutating func synchronize(_ file: D.File) throws(StorageError) {
         do { try disk.synchronize(file) } catch { throw StorageError(error) }
     }
 
-    mutating func rename(_ path: String, to newPath: String) throws(StorageError) {
+    package mutating func rename(_ path: String, to newPath: String) throws(StorageError) {
         do { try disk.rename(path, to: newPath) } catch { throw StorageError(error) }
     }
 
-    mutating func remove(_ path: String) throws(StorageError) {
+    package mutating func remove(_ path: String) throws(StorageError) {
         do { try disk.remove(path) } catch { throw StorageError(error) }
     }
 
@@ -70,7 +72,7 @@ struct Volume<D: Disk> {
     ///
     /// From the top down, each synced into its parent before the next is made: what a crash leaves unsynced is then at most
     /// the lowest folder that exists, and it is synced again here.
-    mutating func createDurableDirectory(_ directory: String) throws(StorageError) {
+    package mutating func createDurableDirectory(_ directory: String) throws(StorageError) {
         var missing: [String] = []
         var current = directory
         while current != "/", current != ".", try !exists(current) {
@@ -125,7 +127,7 @@ struct Volume<D: Disk> {
     }
 
     /// Reads a small file; `nil` if there is none. Longer ones are an error.
-    mutating func readSmallFile(_ path: String, limit: Int = 4096) throws(StorageError) -> [UInt8]? {
+    package mutating func readSmallFile(_ path: String, limit: Int = 4096) throws(StorageError) -> [UInt8]? {
         guard try exists(path) else { return nil }
         let file = try open(path)
         defer { close(file) }
@@ -139,7 +141,7 @@ struct Volume<D: Disk> {
     }
 
     /// Replaces a small file: write beside it, sync, rename, sync the folder. After a crash the file is the old or the new.
-    mutating func publish(_ bytes: [UInt8], as name: String, in directory: String) throws(StorageError) {
+    package mutating func publish(_ bytes: [UInt8], as name: String, in directory: String) throws(StorageError) {
         let path = PathText.join(directory, name)
         let temporary = path + FileName.temporarySuffix
         if try exists(temporary) { try remove(temporary) }
@@ -158,8 +160,8 @@ struct Volume<D: Disk> {
 }
 
 /// Paths as text.
-enum PathText {
-    static func join(_ directory: String, _ name: String) -> String {
+package enum PathText {
+    package static func join(_ directory: String, _ name: String) -> String {
         directory.hasSuffix("/") ? directory + name : directory + "/" + name
     }
 

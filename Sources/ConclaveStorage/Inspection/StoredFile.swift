@@ -101,3 +101,27 @@ package enum StoredFile {
         return SnapshotReport(zxid: summary.zxid, nodes: summary.nodes, digest: summary.digest)
     }
 }
+
+extension Volume {
+    /// Reads a log that must hold the transactions between two zxids, for as long as `visit` returns `true`.
+    package mutating func readLog(
+        _ path: String, after start: Zxid, through end: Zxid, visit: (Transaction) throws(StorageError) -> Bool
+    ) throws(StorageError) {
+        let file = try open(path)
+        defer { close(file) }
+        var reader = try LogFileReader(file, path: path, limit: Limits.entry.value, &self)
+        var last = start
+        while last < end {
+            switch try reader.next(&self) {
+            case .transaction(let transaction)
+            where transaction.header.zxid > last:
+                guard try visit(transaction) else { return }
+                last = transaction.header.zxid
+            case .damage(let damage): throw StorageError(.corrupt, file: path, offset: damage.offset, "\(damage)")
+            case .cleanEnd, .transaction:
+                throw StorageError(
+                    .missing, file: path, "expected transactions through \(end), found through \(last)")
+            }
+        }
+    }
+}

@@ -65,7 +65,7 @@ package struct HistoryRecord: Equatable, Sendable {
         }
     }
 
-    func publish<D: Disk>(as name: String = FileName.history, in folder: String, _ volume: inout Volume<D>)
+    package func publish<D: Disk>(as name: String = FileName.history, in folder: String, _ volume: inout Volume<D>)
         throws(StorageError)
     {
         let bytes = sealed(magic: Self.magic) { writer in

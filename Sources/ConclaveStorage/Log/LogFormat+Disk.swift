@@ -10,7 +10,7 @@ extension LogFormat {
     /// sync of that entry.
     static let maximumUnsyncedBytes = 4 << 20
 
-    static let header: [UInt8] = {
+    package static let header: [UInt8] = {
         var writer = ByteWriter(capacity: headerBytes)
         writeHeader(into: &writer)
         return writer.bytes

@@ -1,3 +1,4 @@
+import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
@@ -61,7 +62,7 @@ struct BackupRaceTests {
             let disk = ChangingDisk(before)
             (disk.later, disk.looks) = (world.store.disk, looks)
             var copier = try BackupCopier(
-                from: BackupSource(dataDirectory: "/data", logDirectory: "/data", disk: disk),
+                from: LiveDataReader(dataDirectory: "/data", logDirectory: "/data", disk: disk),
                 to: BackupFolder("/backup", disk: ChangingDisk(world.copier.folder.disk)))
             let now = WallTime(milliseconds: world.time)
             // The round in which the files change may fail.

@@ -1,3 +1,4 @@
+import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator

@@ -1,3 +1,4 @@
+import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
@@ -29,7 +30,7 @@ struct BackupWorld {
         _ = try folder.prepare()
         try folder.publish(BackupCatalog())
         copier = try BackupCopier(
-            from: BackupSource(dataDirectory: "/data", logDirectory: "/data", disk: store.disk), to: folder)
+            from: LiveDataReader(dataDirectory: "/data", logDirectory: "/data", disk: store.disk), to: folder)
         try write(.createSession(timeoutMilliseconds: 10_000))
     }
 
@@ -110,7 +111,7 @@ struct BackupWorld {
         var disk = copier.folder.disk
         try change(&disk)
         let partBytes = copier.partBytes
-        let source = BackupSource(dataDirectory: "/data", logDirectory: "/data", disk: store.disk)
+        let source = LiveDataReader(dataDirectory: "/data", logDirectory: "/data", disk: store.disk)
         copier = try BackupCopier(from: source, to: BackupFolder("/backup", disk: disk))
         copier.partBytes = partBytes
     }

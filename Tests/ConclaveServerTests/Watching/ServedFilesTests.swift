@@ -5,6 +5,7 @@ import TestLanes
 import Testing
 
 @testable import ConclaveAdmin
+@testable import ConclaveCommandKit
 @testable import ConclaveServer
 
 @Suite("A server's files over the admin port", .live) struct ServedFilesTests {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveReplica
 import ConclaveStorage
 import ConclaveTree
 import RecipeLayouts
@@ -7,7 +8,7 @@ import RecipeLayouts
 /// quotas stay right.
 ///
 /// Versions of nodes stay as they were: queues count deliveries with them, and agreements their steps.
-struct Renewal {
+struct RestoreRewriter {
     private var tree: DataTree
     private var report: RestoreReport
 
@@ -24,7 +25,7 @@ struct Renewal {
         }
     }
 
-    mutating func moveOn(_ numbers: GivenNumbers, idPaths: [NodePath]) {
+    mutating func moveOn(_ numbers: HighWaterMarks, idPaths: [NodePath]) {
         let margin = report.record.margin
         for (path, highest) in numbers.counters.sorted(by: { $0.key < $1.key }) {
             guard tree.find(path) != nil || numbers.latecomers[path] != nil else { continue }
@@ -73,8 +74,8 @@ struct Renewal {
 
     /// Makes a node that came later, and those above it.
     /// - Returns: whether it is there now.
-    private mutating func add(_ path: NodePath, isCounter: Bool, _ numbers: GivenNumbers) -> Bool {
-        var missing: [(NodePath, GivenNumbers.Latecomer)] = []
+    private mutating func add(_ path: NodePath, isCounter: Bool, _ numbers: HighWaterMarks) -> Bool {
+        var missing: [(NodePath, HighWaterMarks.Latecomer)] = []
         for step in sequence(first: path, next: \.parent) where tree.find(step) == nil {
             // An empty node in place of one with data would be a value that nobody wrote.
             guard let node = numbers.latecomers[step], !node.hasData || isCounter && step == path else {

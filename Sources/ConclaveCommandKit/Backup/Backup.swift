@@ -1,5 +1,5 @@
+import ConclaveBackup
 import ConclaveCore
-import ConclaveReplica
 import ConclaveStorage
 import ConclaveSystem
 

@@ -1,42 +1,6 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
-
-/// A state that can be written as a snapshot. A copy starts where the original stands.
-package protocol SnapshotBody {
-    var digest: SnapshotDigest { get }
-    /// The next encoded sessions, access control lists or nodes; `nil` after the last.
-    mutating func nextSlice() -> [UInt8]?
-}
-
-extension Volume {
-    /// Writes a snapshot under any name, synced and read back.
-    /// - Returns: about how many bytes it has.
-    mutating func write(_ body: some SnapshotBody, to path: String) throws(StorageError) -> Int64 {
-        var body = body
-        let folder = PathText.parent(of: path)
-        var writer = try SnapshotWriter(body.digest.zxid, in: DataDirectory(flat: folder), &self)
-        var bytes: Int64 = 0
-        do throws(StorageError) {
-            while let slice = body.nextSlice() {
-                try writer.write(slice.span, &self)
-                bytes += Int64(slice.count)
-            }
-            try writer.seal(digest: body.digest, &self)
-        } catch {
-            try writer.abandon(&self)
-            throw error
-        }
-        let name = SnapshotName(name: FileName.snapshot(writer.zxid), zxid: writer.zxid, compression: .none)
-        _ = try SnapshotReader.verify(name, path: writer.temporaryPath, limit: Limits.entry.value, &self)
-        try rename(writer.temporaryPath, to: path)
-        try synchronizeDirectory(folder)
-        return bytes
-    }
-}
-
-extension DataDirectory {
-    fileprivate init(flat folder: String) { (root, snapshots, logs, logRoot) = (folder, folder, folder, folder) }
-}
 
 /// The data directory of a server that a restore makes. A server finds all of its data or none.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveReplica
 import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
@@ -23,7 +24,7 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    package var source: BackupSource<D>
+    package var source: LiveDataReader<D>
     package internal(set) var folder: BackupFolder<D>
     /// What is durable.
     package private(set) var published: BackupCatalog
@@ -58,7 +59,7 @@ package struct BackupCopier<D: Disk> {
     private static var quietMilliseconds: Int64 { 1_000 }
 
     /// - Parameter folder: has a catalog, and nobody else writes it.
-    package init(from source: BackupSource<D>, to folder: BackupFolder<D>) throws(StorageError) {
+    package init(from source: LiveDataReader<D>, to folder: BackupFolder<D>) throws(StorageError) {
         var folder = folder
         let catalog = try folder.catalog()
         try folder.sweep(keeping: catalog)

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// The files of a backup.
@@ -144,7 +145,7 @@ package struct BackupFolder<D: Disk> {
 
     package mutating func readSnapshot(of part: BackupPart, into target: inout some RecoveryTarget) throws(StorageError)
     {
-        let name = SnapshotName(name: FileName.snapshot(part.start), zxid: part.start, compression: .none)
+        let name = SnapshotName(part.start)
         _ = try StoredFile.readSnapshot(snapshotPath(part), name: name, disk: volume.disk, into: &target)
     }
 
@@ -152,22 +153,6 @@ package struct BackupFolder<D: Disk> {
     package mutating func readLog(
         of part: BackupPart, visit: (Transaction) throws(StorageError) -> Bool
     ) throws(StorageError) {
-        let path = logPath(part)
-        let file = try volume.open(path)
-        defer { volume.close(file) }
-        var reader = try LogFileReader(file, path: path, limit: Limits.entry.value, &volume)
-        var last = part.start
-        while last < part.end {
-            switch try reader.next(&volume) {
-            case .transaction(let transaction)
-            where transaction.header.zxid > last:
-                guard try visit(transaction) else { return }
-                last = transaction.header.zxid
-            case .damage(let damage): throw StorageError(.corrupt, file: path, offset: damage.offset, "\(damage)")
-            case .cleanEnd, .transaction:
-                throw StorageError(
-                    .missing, file: path, "expected transactions through \(part.end), found through \(last)")
-            }
-        }
+        try volume.readLog(logPath(part), after: part.start, through: part.end, visit: visit)
     }
 }

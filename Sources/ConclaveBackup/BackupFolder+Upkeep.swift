@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// What needs no server and no tree: how new a backup is, and room on its disk.

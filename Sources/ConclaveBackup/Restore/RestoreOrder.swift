@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 
 /// What is to be restored, and how far numbers move on.
 package struct RestoreOrder: Sendable {

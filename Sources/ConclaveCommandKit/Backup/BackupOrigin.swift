@@ -1,10 +1,11 @@
 import ConclaveCore
+import ConclaveServer
 import ConclaveStorage
 import ConclaveSystem
 
 /// The server of which a backup is taken: its files, and where it serves clients as far as that is known.
 package struct BackupOrigin {
-    let files: BackupSource<BackupDisk>
+    let files: LiveDataReader<BackupDisk>
     let remote: RemoteFiles?
     /// `HOST:PORT` without TLS.
     package private(set) var plainAddress: String?
@@ -27,9 +28,9 @@ package struct BackupOrigin {
             if configuration.hasPlainPort {
                 plainAddress = Self.address(configuration.clientAddress, configuration.clientPort)
             }
-            secureAddress = Self.address(configuration.secureAddress, configuration.security.securePort)
+            secureAddress = configuration.secureEndpoint.flatMap { Self.address($0.host, $0.port) }
         }
-        var files = BackupSource(dataDirectory: data, logDirectory: logs ?? data, disk: BackupDisk())
+        var files = LiveDataReader(dataDirectory: data, logDirectory: logs ?? data, disk: BackupDisk())
         try files.open()
         // Snapshots alone would pass for a backup that is up to date.
         guard logs != nil || files.hasLogs || files.synced != nil else {
@@ -41,7 +42,7 @@ package struct BackupOrigin {
 
     package init(_ remote: RemoteFiles) throws(StorageError) {
         let (data, logs) = remote.directories
-        var files = BackupSource(dataDirectory: data, logDirectory: logs, disk: BackupDisk(reading: remote))
+        var files = LiveDataReader(dataDirectory: data, logDirectory: logs, disk: BackupDisk(reading: remote))
         try files.open()
         (self.files, self.remote) = (files, remote)
         plainAddress = Self.address(remote.address.host, remote.ports.plain)

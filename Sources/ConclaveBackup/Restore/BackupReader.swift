@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveReplica
 import ConclaveStorage
 import ConclaveTree
 
@@ -51,10 +52,10 @@ package struct BackupReader<D: Disk> {
         // Not the begin of the epoch: leaders take that for a state which adds nothing to the epoch before.
         report.zxid = Zxid(epoch: UInt32(report.record.epoch), counter: 1)
         let numbers = try numbers(from: state, in: index, order, &report)
-        var renewal = Renewal(state.tree, report)
-        renewal.endSessions()
-        renewal.moveOn(numbers, idPaths: order.idPaths)
-        return renewal.finish()
+        var rewriter = RestoreRewriter(state.tree, report)
+        rewriter.endSessions()
+        rewriter.moveOn(numbers, idPaths: order.idPaths)
+        return rewriter.finish()
     }
 
     private mutating func find(_ order: RestoreOrder) throws(StorageError) -> (part: Int, ReplayedState) {
@@ -88,8 +89,8 @@ package struct BackupReader<D: Disk> {
 
     private mutating func numbers(
         from moment: ReplayedState, in index: Int, _ order: RestoreOrder, _ report: inout RestoreReport
-    ) throws(StorageError) -> GivenNumbers {
-        var numbers = GivenNumbers(at: moment.tree)
+    ) throws(StorageError) -> HighWaterMarks {
+        var numbers = HighWaterMarks(at: moment.tree)
         var state = moment
         for part in catalog.parts[index...] {
             do throws(StorageError) {

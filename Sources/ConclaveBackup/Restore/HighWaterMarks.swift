@@ -3,7 +3,7 @@ import ConclaveTree
 import RecipeLayouts
 
 /// The highest numbers that nodes have given out, from a moment to the end of a backup.
-struct GivenNumbers {
+struct HighWaterMarks {
     /// A node that the moment does not have.
     struct Latecomer {
         let acl: [ACL]

@@ -4,7 +4,7 @@ import ConclaveWire
 /// The files of a server that may be running: it appends, purges and truncates while they are read. Nothing is changed.
 ///
 /// Between ``open()`` and ``close()`` only the logs count that were there at the start, so reading comes to an end.
-package struct BackupSource<D: Disk> {
+package struct LiveDataReader<D: Disk> {
     private let directory: DataDirectory
     private var volume: Volume<D>
     /// Oldest first, as ``open()`` found them.

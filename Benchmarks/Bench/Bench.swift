@@ -8,7 +8,9 @@ struct Bench {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
         // The servers that are measured are this program again: one build measures itself.
-        if words.first == ServerGroup.serverWord || words.first == GuardedExec.name { await ToolProcess.run() }
+        if [ServerGroup.serverWord, ServerGroup.backupWord, GuardedExec.name].contains(words.first) {
+            await ToolProcess.run()
+        }
         Remote.clearAsAsked(words)
         let arguments: BenchArguments
         do {
@@ -41,9 +43,13 @@ struct Bench {
 
     /// What can be known before anything is started.
     private static func check(_ arguments: BenchArguments) throws {
-        if arguments.withApache, let missing = ServerGroup.missingForApache { throw LoadError(missing) }
-        if arguments.withRedis, !ServerGroup.isInstalled("redis-server") {
+        if arguments.rival == .apache, let missing = ServerGroup.missingForApache { throw LoadError(missing) }
+        if arguments.rival == .redis, !ServerGroup.isInstalled("redis-server") {
             throw LoadError("--redis needs redis-server: apt-get install redis-server")
+        }
+        for case let tool? in [arguments.tool, arguments.toolBefore]
+        where !FileManager.default.isExecutableFile(atPath: tool) {
+            throw LoadError("no executable at \(tool)")
         }
         if let path = arguments.comparedWith { _ = try Results.read(path) }
         if BenchCase.all(arguments).isEmpty {
@@ -63,7 +69,7 @@ struct Bench {
         let cases = BenchCase.all(arguments)
         let results = try await Measuring(arguments, cases).run()
         print(ResultText.table(results))
-        let comparison = before.map { Comparison(before: $0, now: results) }
+        let comparison = before.map { Comparison(before: $0, now: results) } ?? Comparison(ofBuildsIn: results)
         if let comparison { print(comparison.text) }
         try results.write(to: arguments.output + "/results.json")
         try Report(results, comparison).html.write(

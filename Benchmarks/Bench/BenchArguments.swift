@@ -2,13 +2,24 @@ import BenchmarkKit
 
 /// What the command line asks for.
 struct BenchArguments: Sendable {
+    /// What only one of two groups of this build's servers has.
+    enum Extra: String {
+        case observers
+        case backup
+    }
+
     var isQuick = false
     var hosts: String?
     var servers = 3
     var observers = 0
-    var withApache = false
-    var withRedis = false
-    /// Of the cases fill-N and restart-N.
+    /// The servers that run beside this build's, turn by turn.
+    var rival: ServerGroup.Kind?
+    /// The `conclave` that is measured; `nil` for the copy within this program.
+    var tool: String?
+    var toolBefore: String?
+    var costOf: Extra?
+    var isLeaderOnly = false
+    /// Of the cases fill-N, start-N and restart-N.
     var nodes: Int?
     var withTLS = false
     var comparedWith: String?
@@ -34,7 +45,14 @@ struct BenchArguments: Sendable {
             }
             return number
         }
+        var choice: String?
+        /// The options that say which servers are measured exclude each other.
+        func choose(_ name: String) throws(LoadError) {
+            if let choice, choice != name { throw LoadError("use \(choice) or \(name), not both") }
+            choice = name
+        }
         while let word = rest.popFirst() {
+            if ["--connect", "--apache", "--redis", "--before", "--cost-of"].contains(word) { try choose(word) }
             switch word {
             case "--help", "-h", "help": wantsHelp = true
             case "--list": wantsList = true
@@ -42,13 +60,24 @@ struct BenchArguments: Sendable {
             case "--connect": hosts = try value(word)
             case "--servers": servers = try number(word, 1...9)
             case "--observers": observers = try number(word, 0...9)
-            case "--apache": withApache = true
-            case "--redis": withRedis = true
+            case "--apache": rival = .apache
+            case "--redis": rival = .redis
+            case "--before": (rival, toolBefore) = (.before, try value(word))
+            case "--cost-of":
+                (rival, costOf) = (.without, Extra(rawValue: try value(word)))
+                if costOf == nil { throw LoadError("--cost-of takes observers or backup") }
+            case "--tool": tool = try value(word)
+            case "--leader-only": isLeaderOnly = true
             case "--nodes": nodes = try number(word, 1_000...100_000_000)
             case "--tls": withTLS = true
             case "--compare": comparedWith = try value(word)
             case "--repetitions": repetitions = try number(word, 1...100)
-            case "--seconds": seconds = Double(try number(word, 1...600))
+            case "--seconds":
+                let text = try value(word)
+                guard let number = Double(text), (0.1...600).contains(number) else {
+                    throw LoadError("--seconds \(text): expected a number from 0.1 to 600")
+                }
+                seconds = number
             case "--rate": rates = try Self.rates(try value(word))
             case "--output": output = try value(word)
             default:
@@ -56,10 +85,13 @@ struct BenchArguments: Sendable {
                 names.append(word)
             }
         }
-        if hosts != nil, withApache { throw LoadError("use --connect or --apache, not both") }
-        if withRedis, hosts != nil || withApache { throw LoadError("--redis excludes --connect and --apache") }
-        if withRedis, !words.contains("--servers") { servers = 1 }
-        if hosts != nil, withTLS { throw LoadError("use --connect or --tls, not both") }
+        if rival == .redis || costOf == .backup, !words.contains("--servers") { servers = 1 }
+        if costOf == .backup, servers + observers > 1 { throw LoadError("--cost-of backup measures one server") }
+        if costOf == .observers { observers = max(observers, 1) }
+        if costOf != nil, names.isEmpty { names = ["set-1x1", "set-64x1", "set-8x64"] }
+        for option in ["--tls", "--tool", "--leader-only"] where hosts != nil && words.contains(option) {
+            throw LoadError("use --connect or \(option), not both")
+        }
     }
 
     private static func rates(_ text: String) throws(LoadError) -> [Int] {
@@ -93,13 +125,17 @@ struct BenchArguments: Sendable {
           --apache           Apache ZooKeeper beside it, turn by turn, with ratios: 3.9.5 if Tests/Interop/run
                              has fetched it, else Debian's
           --redis            one server beside redis-server with appendfsync always: reads, writes and locks
+          --before TOOL      the `conclave` of another build beside it, turn by turn; says what has changed
+          --tool TOOL        measures this `conclave` instead of the copy within this program
+          --cost-of WHAT     observers or backup: servers with it beside servers without; by default on sets
+          --leader-only      processor time and counts for each request are the leader's, not those of all servers
           --tls              also reads and writes at the secure port, as the cases NAME-tls
           --connect HOSTS    an ensemble that runs already, Conclave's or another; nothing is killed there
           --compare FILE     says what has changed since an earlier results.json, and what is within the noise
           --repetitions N    how often each case runs (3; 1 with --quick)
           --seconds S        the time of each run that counts (1.5)
           --rate N,N…        requests a second of the cases get-rate-N and set-rate-N, which do not wait for answers
-          --nodes N          the size of the tree in the cases fill-N and restart-N (1000000)
+          --nodes N          the size of the tree in the cases fill-N, start-N and restart-N (1000000)
           --list             names the cases and measures nothing
           --output FOLDER    where the results go (./benchmark-results)
 

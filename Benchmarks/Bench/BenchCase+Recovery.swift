@@ -4,6 +4,19 @@ import Foundation
 
 /// From the start of a process to the moment when it is useful.
 extension BenchCase {
+    static func startUp(_ arguments: BenchArguments) -> [BenchCase] {
+        [0, arguments.treeNodes].map { nodes in
+            BenchCase(
+                name: "start-\(nodes)", section: .recovery,
+                text:
+                    "a server with \(ResultText.grouped(nodes)) nodes is shut down: from its start to the first acknowledged write",
+                unit: "ms", moreIsBetter: false, isQuick: false, needsOwnServers: true, roundsAtMost: 1
+            ) { target in
+                try await target.withFreshServers(1) { try restart($0, nodes: nodes) { $0.stop() } }
+            }
+        }
+    }
+
     static func recovery(_ arguments: BenchArguments) -> [BenchCase] {
         let nodes = arguments.treeNodes
         let followed = arguments.isQuick ? 20_000 : 200_000
@@ -14,7 +27,7 @@ extension BenchCase {
                     "a server with \(ResultText.grouped(nodes)) nodes is killed: from its start to the first acknowledged write",
                 unit: "ms", moreIsBetter: false, isQuick: true, needsOwnServers: true, roundsAtMost: 1
             ) { target in
-                try await target.withFreshServers(1) { try restart($0, nodes: nodes) }
+                try await target.withFreshServers(1) { try restart($0, nodes: nodes) { $0.signal(SIGKILL, 0) } }
             },
             BenchCase(
                 name: "catch-up-diff", section: .recovery,
@@ -38,12 +51,12 @@ extension BenchCase {
     private static let missed = 400
     private static let repetitions = 3
 
-    private static func restart(_ target: Target, nodes: Int) throws -> Sample {
+    private static func restart(_ target: Target, nodes: Int, after end: (ServerGroup) -> Void) throws -> Sample {
         let group = target.group
         _ = try Fill(engine: try target.engine(), nodes: nodes).run()
         var times: [Double] = []
         for _ in 0..<repetitions {
-            group.signal(SIGKILL, 0)
+            end(group)
             let begin = ContinuousClock.now
             try group.launch(0)
             try FirstWrite(address: .loopback(port: group.members[0].clientPort)).wait {
@@ -51,8 +64,10 @@ extension BenchCase {
             }
             times.append((ContinuousClock.now - begin) / .milliseconds(1))
         }
-        let resident = group.processes?.residentBytes().map { Double($0) / 1e6 }
-        return Sample(times, details: resident.map { ["resident_mb": $0] } ?? [:])
+        var sample = Sample(times)
+        sample.details["resident_mb"] = group.processes?.residentBytes().map { Double($0) / 1e6 }
+        sample.details["server_cpu_ms"] = group.processes?.processorSeconds().map { $0 * 1_000 }
+        return sample
     }
 
     private static func catchUp(_ target: Target, nodes: Int, losesHistory: Bool) throws -> Sample {

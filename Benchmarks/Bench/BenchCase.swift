@@ -45,6 +45,9 @@ struct Target: @unchecked Sendable {
             address: try loadAddress(), server: group.processes,
             warmUpMilliseconds: Int64(arguments.warmUpSeconds * 1_000),
             measuredMilliseconds: Int64((seconds ?? arguments.measuredSeconds) * 1_000))
+        if arguments.isLeaderOnly {
+            engine.server = group.members[try group.leader()].process.map { ServerProcess(pid: $0.processIdentifier) }
+        }
         engine.isRedis = group.kind == .redis
         return engine
     }
@@ -55,7 +58,8 @@ struct Target: @unchecked Sendable {
     {
         let place = "\(folder)/fresh-\(group.kind)"
         try? FileManager.default.removeItem(atPath: place)
-        let fresh = try ServerGroup(group.kind, servers: count, observers: 0, folder: place, settings: settings)
+        let fresh = try ServerGroup(
+            group.kind, tool: group.tool, servers: count, observers: 0, folder: place, settings: settings)
         defer {
             fresh.stop()
             try? FileManager.default.removeItem(atPath: place)
@@ -75,6 +79,7 @@ struct BenchCase: Sendable {
         case shapes = "Sizes, depths, connections"
         case watches = "Watches and sessions"
         case recipes = "Recipes"
+        case kernel = "One awaited write"
         case storage = "Storage"
         case recovery = "Recovery"
         case resources = "Resources"
@@ -95,12 +100,15 @@ struct BenchCase: Sendable {
 
     /// What the command line asks for, in the order in which it runs: failures last, for they leave servers behind.
     static func all(_ arguments: BenchArguments) -> [BenchCase] {
-        let everything =
-            encrypted(arguments) + loads(arguments) + atFollower(arguments) + recipes + storage + [fill(arguments)]
-            + resources(arguments) + recovery(arguments)
-            + failures
+        let everything = [
+            encrypted(arguments), loads(arguments), atFollower(arguments), recipes, kernel(arguments), storage,
+            [fill(arguments)], resources(arguments), startUp(arguments), recovery(arguments), failures,
+        ].joined()
         return everything.filter { one in
-            if arguments.withRedis, !Catalogue.atRedis.contains(where: { $0.name == one.name }) { return false }
+            let suitsRedis = one.section == .kernel || Catalogue.atRedis.contains { $0.name == one.name }
+            if arguments.rival == .redis, !suitsRedis { return false }
+            // Fresh servers have neither observers nor a backup.
+            if arguments.costOf != nil, one.needsOwnServers { return false }
             let isWanted = arguments.names.isEmpty || arguments.names.contains { one.name.hasPrefix($0) }
             let hasTime = !arguments.isQuick || one.isQuick || !arguments.names.isEmpty
             return isWanted && hasTime && (arguments.hosts == nil || !one.needsOwnServers)

@@ -124,6 +124,19 @@ struct Comparison {
     }
 }
 
+extension Comparison {
+    /// This build against the one that `--before` has run beside it; `nil` if there was none.
+    init?(ofBuildsIn results: Results) {
+        let (ours, theirs) = (ServerGroup.Kind.conclave.rawValue, ServerGroup.Kind.before.rawValue)
+        var (before, now) = (results, results)
+        now.figures.removeAll { $0.subject != ours }
+        before.figures.removeAll { $0.subject != theirs }
+        guard !before.figures.isEmpty else { return nil }
+        for index in before.figures.indices { before.figures[index].subject = ours }
+        self.init(before: before, now: now)
+    }
+}
+
 extension Figure {
     /// Whether nothing in the case waits for a disk.
     fileprivate var isRead: Bool {

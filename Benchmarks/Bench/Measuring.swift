@@ -47,8 +47,9 @@ struct Measuring {
                     "\(round * cases.count + index + 1) of \(steps): \(one.name)",
                     share: Double(round * cases.count + index) / Double(steps))
                 guard round < one.roundsAtMost else { continue }
-                for (place, group) in groups.enumerated() {
-                    let target = Target(group: group, arguments: arguments, repetition: round, folder: folder)
+                // The second finds the disk busy with what the first has left, so they alternate.
+                for place in groups.indices.map({ ($0 + round) % groups.count }) {
+                    let target = Target(group: groups[place], arguments: arguments, repetition: round, folder: folder)
                     await measure(one, target, into: &figures[index * groups.count + place])
                 }
             }
@@ -90,18 +91,24 @@ struct Measuring {
 
     private func makeGroups(_ folder: String) throws -> [ServerGroup] {
         if let hosts = arguments.hosts { return [ServerGroup(hosts: hosts)] }
-        let kinds: [ServerGroup.Kind] =
-            [.conclave] + (arguments.withApache ? [.apache] : arguments.withRedis ? [.redis] : [])
-        return try kinds.map { kind in
+        return try [ServerGroup.Kind.conclave, arguments.rival].compactMap(\.self).map { kind in
             try ServerGroup(
-                kind, servers: arguments.servers, observers: arguments.observers, folder: "\(folder)/\(kind)",
-                withTLS: arguments.withTLS && kind == .conclave)
+                kind, tool: kind == .before ? arguments.toolBefore : arguments.tool, servers: arguments.servers,
+                observers: kind == .without ? 0 : arguments.observers, folder: "\(folder)/\(kind)",
+                withTLS: arguments.withTLS && (kind == .conclave || kind == .before),
+                // A busy server would remove logs before the backup has them.
+                settings: arguments.costOf == .backup ? ["autopurge.purgeInterval=24"] : [])
         }
     }
 
     private func measure(_ one: BenchCase, _ target: Target, into figure: inout Figure) async {
         do {
-            let sample = try await limited { try await one.run(target) }
+            let sample = try await limited {
+                guard target.arguments.costOf == .backup, target.group.kind == .conclave else {
+                    return try await one.run(target)
+                }
+                return try await target.group.withBackup { try await one.run(target) }
+            }
             figure.values += sample.values
             if let problem = sample.problem { figure.problems.append(problem) }
             for (name, value) in sample.details { figure.details[name, default: []].append(value) }

@@ -21,6 +21,10 @@ enum ResultText {
             lines.append(head)
             for name in unique(results.figures.filter { $0.section == section }.map(\.name)) {
                 lines.append(line(name, subjects, results, width))
+                guard [.kernel, .recovery].contains(BenchCase.Section(rawValue: section)) else { continue }
+                for figure in results.figures where figure.name == name && !figure.also.isEmpty {
+                    lines.append("  \(figure.subject): \(figure.also)")
+                }
             }
         }
         for figure in results.figures {

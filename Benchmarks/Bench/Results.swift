@@ -105,6 +105,7 @@ struct Figure: Codable, Sendable {
             ("kept_bytes", { "\(ResultText.number($0)) B for each stay on the disk" }),
             ("memory_bytes", { "\(ResultText.number($0)) B for each in memory" }),
             ("cpu_percent", { "\(ResultText.number($0))% of a processor" }),
+            ("server_cpu_ms", { "\(ResultText.number($0)) ms of processor time" }),
         ]
         var parts = found.compactMap { key, text in detail(key).map(text) }
         if section == BenchCase.Section.rates.rawValue, let rate = detail("per_second") {
@@ -113,6 +114,14 @@ struct Figure: Codable, Sendable {
         }
         if section == BenchCase.Section.storage.rawValue, let bytes = detail("storage_bytes") {
             parts.append("\(ResultText.number(bytes)) B to storage, in whole pages")
+        }
+        if section == BenchCase.Section.recovery.rawValue, let resident = detail("resident_mb") {
+            parts.append("\(ResultText.number(resident)) MB resident")
+        }
+        if section == BenchCase.Section.kernel.rawValue {
+            for key in details.keys.sorted() {
+                if let count = detail(key), count >= 0.005 { parts.append("\(key) \(ResultText.number(count))") }
+            }
         }
         return parts.joined(separator: "; ")
     }

@@ -8,6 +8,10 @@ import Synchronization
 final class ServerGroup {
     enum Kind: String, Sendable {
         case conclave
+        /// Another build.
+        case before
+        /// This build without what `--cost-of` names.
+        case without
         case apache
         case redis
         case other
@@ -21,11 +25,14 @@ final class ServerGroup {
         var process: Process?
     }
 
-    /// The word with which this program becomes a server.
+    /// The words with which this program becomes the tool.
     static let serverWord = "server"
+    static let backupWord = "backup"
     private static let apacheClasses = "/usr/share/java/zookeeper.jar"
 
     let kind: Kind
+    /// The `conclave` to run; `nil` for this program.
+    let tool: String?
     let hosts: String
     private(set) var members: [Member] = []
     /// `nil` for servers without a secure port.
@@ -37,6 +44,7 @@ final class ServerGroup {
     /// Somebody else's.
     init(hosts: String) {
         kind = .other
+        tool = nil
         self.hosts = hosts
         folder = ""
     }
@@ -66,10 +74,12 @@ final class ServerGroup {
     }
 
     /// Configures servers of a kind in a folder that exists; nothing runs yet.
-    init(_ kind: Kind, servers: Int, observers: Int, folder: String, withTLS: Bool = false, settings: [String] = [])
-        throws
-    {
+    init(
+        _ kind: Kind, tool: String?, servers: Int, observers: Int, folder: String, withTLS: Bool = false,
+        settings: [String] = []
+    ) throws {
         self.kind = kind
+        self.tool = tool
         self.folder = folder
         var ports: [ReservedPort] = []
         func port() throws -> UInt16 {
@@ -113,15 +123,10 @@ final class ServerGroup {
     }
 
     func launch(_ index: Int) throws {
-        let process = Process()
         let member = members[index]
-        var command: [String]
+        let command: [String]
         switch kind {
-        case .conclave:
-            guard let program = ProcessEnvironment.executable else {
-                throw LoadError("where this program lies is unknown")
-            }
-            command = [program, program, Self.serverWord, member.configurationPath]
+        case .conclave, .before, .without: command = try conclave(Self.serverWord, member.configurationPath)
         case .apache:
             command = [
                 "/usr/bin/env", "env", "java", "-cp", Self.apacheClassPath,
@@ -134,13 +139,43 @@ final class ServerGroup {
             ]
         case .other: return
         }
-        // Ended with this program, however it ends.
-        if let program = ProcessEnvironment.executable {
-            command = [program, GuardedExec.name, "\(getpid())"] + command
-            process.executableURL = URL(fileURLWithPath: program)
-            process.arguments = Array(command.dropFirst())
+        members[index].process = try Self.spawn(command, log: "\(folder)/\(member.id)/output")
+    }
+
+    /// `conclave backup --follow` copies the first server's data for the length of the body.
+    func withBackup<R>(_ body: () async throws -> R) async throws -> R {
+        let command = try conclave(Self.backupWord, "\(folder)/1/data", "\(folder)/backup")
+        let log = "\(folder)/1/output"
+        // No run pays for what the one before has left.
+        let catchUp = try Self.spawn(command, log: log)
+        Self.reap(catchUp)
+        guard catchUp.terminationStatus == 0 else { throw LoadError("the backup failed: \(lastWords(0))") }
+        let backup = try Self.spawn(command + ["--follow"], log: log)
+        defer {
+            if backup.isRunning { kill(backup.processIdentifier, SIGKILL) }
+            Self.reap(backup)
         }
-        let log = "\(folder)/\(member.id)/output"
+        let result = try await body()
+        guard backup.isRunning else { throw LoadError("the backup has ended early: \(lastWords(0))") }
+        return result
+    }
+
+    private func conclave(_ arguments: String...) throws -> [String] {
+        let program = try tool ?? Self.ownPath()
+        return [program, program] + arguments
+    }
+
+    private static func ownPath() throws -> String {
+        guard let path = ProcessEnvironment.executable else { throw LoadError("where this program lies is unknown") }
+        return path
+    }
+
+    /// The process ends with this program, however that ends.
+    /// - Parameter command: the file to execute, then all of `argv`.
+    private static func spawn(_ command: [String], log: String) throws -> Process {
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: try ownPath())
+        process.arguments = [GuardedExec.name, "\(getpid())"] + command
         if !FileManager.default.fileExists(atPath: log) {
             _ = FileManager.default.createFile(atPath: log, contents: nil)
         }
@@ -150,8 +185,13 @@ final class ServerGroup {
         process.standardOutput = output
         process.standardError = output
         try process.run()
-        members[index].process = process
-        Self.running.withLock { _ = $0.insert(process.processIdentifier) }
+        running.withLock { _ = $0.insert(process.processIdentifier) }
+        return process
+    }
+
+    private static func reap(_ process: Process) {
+        process.waitUntilExit()
+        running.withLock { _ = $0.remove(process.processIdentifier) }
     }
 
     func untilServing() throws {
@@ -203,8 +243,7 @@ final class ServerGroup {
 
     private func forget(_ index: Int) {
         guard let process = members[index].process else { return }
-        process.waitUntilExit()
-        Self.running.withLock { _ = $0.remove(process.processIdentifier) }
+        Self.reap(process)
         members[index].process = nil
     }
 

@@ -14,10 +14,30 @@ struct ArgumentsTests {
             (["--rate", "10,x"], "--rate 10,x: expected numbers from 1 to 1000000, separated by commas"),
             (["--rate", ""], "--rate : expected numbers from 1 to 1000000, separated by commas"),
             (["--connect", "a:1", "--apache"], "use --connect or --apache, not both"),
+            (["--redis", "--before", "conclave"], "use --redis or --before, not both"),
+            (["--leader-only", "--connect", "a:1"], "use --connect or --leader-only, not both"),
+            (["--cost-of", "tls"], "--cost-of takes observers or backup"),
+            (["--cost-of", "backup", "--servers", "3"], "--cost-of backup measures one server"),
+            (["--seconds", "nan"], "--seconds nan: expected a number from 0.1 to 600"),
         ])
     func refused(words: [String], reason: String) {
         let error = #expect(throws: LoadError.self) { try BenchArguments(words) }
         #expect(error?.description == reason)
+    }
+
+    @Test("A cost is measured on sets, beside servers without it", arguments: [("observers", 3, 1), ("backup", 1, 0)])
+    func costs(extra: String, servers: Int, observers: Int) throws {
+        let arguments = try BenchArguments(["--cost-of", extra])
+        #expect(arguments.rival == .without)
+        #expect([arguments.servers, arguments.observers] == [servers, observers])
+        #expect(BenchCase.all(arguments).map(\.name) == ["set-1x1", "set-8x64", "set-64x1"])
+    }
+
+    @Test("The kernel's counts run only by name, also beside Redis")
+    func kernel() throws {
+        #expect(!BenchCase.all(try BenchArguments([])).contains { $0.section == .kernel })
+        let named = BenchCase.all(try BenchArguments(["--redis", "write-"]))
+        #expect(named.map(\.name) == ["write-switches", "write-syscalls"])
     }
 
     @Test("Rates replace the usual ones, sorted and once each")

@@ -100,4 +100,18 @@ struct ComparisonTests {
         #expect(comparison.changed.isEmpty)
         #expect(comparison.missing == ["set-3 (conclave)", "set-39 (conclave)"])
     }
+
+    @Test("A build is compared with the one that ran beside it")
+    func builds() throws {
+        var results = Self.results(seed: 1, factor: 2, of: "set-39")
+        #expect(Comparison(ofBuildsIn: results) == nil)
+        for var figure in Self.results(seed: 2).figures {
+            figure.subject = "before"
+            results.figures.append(figure)
+        }
+        let comparison = try #require(Comparison(ofBuildsIn: results))
+        #expect(comparison.changed.map(\.name) == ["set-39 (conclave)"])
+        #expect(comparison.changed.map(\.verdict) == [.slower])
+        #expect(comparison.missing.isEmpty)
+    }
 }

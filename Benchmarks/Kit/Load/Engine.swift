@@ -44,6 +44,29 @@ package struct Engine: Sendable {
         return try run.measurement()
     }
 
+    /// Awaits exactly `count` sets on one connection after `start`, and a tenth as many before it to warm up.
+    package func awaitWrites<R>(_ count: Int, after start: () throws -> R) throws -> R {
+        func perform(_ workload: some Workload) throws -> R {
+            var workload = workload
+            try workload.prepare(try Lane(index: -1, to: address, tls: tls, isRedis: isRedis))
+            let lane = try Lane(index: 0, to: address, tls: tls, isRedis: isRedis)
+            try lane.waitInReceive()
+            func write() throws {
+                workload.send(on: lane, at: 0)
+                try lane.sendWaiting()
+                while lane.inFlight > 0 {
+                    try lane.receive { _ = (try lane.answered(), try workload.received($0, on: lane)) }
+                }
+            }
+            for _ in 0..<count / 10 { try write() }
+            let started = try start()
+            for _ in 0..<count { try write() }
+            return started
+        }
+        if isRedis { return try perform(RedisWorkload(.set, connections: 1, depth: 1)) }
+        return try perform(SetWorkload(connections: 1, depth: 1))
+    }
+
     /// As many requests in flight as the workload wants: every reply makes room for the next request.
     private func closedLoop(_ workload: inout some Workload, _ run: inout LoadRun) throws {
         var now = SystemClock.now().nanoseconds

@@ -27,9 +27,6 @@ package final class Listener {
     private var watch: WatchToken?
     private var reserve: FileDescriptor?
     private var pause: TimerToken?
-    package private(set) var acceptedCount = 0
-    /// Connections closed for want of descriptors.
-    package private(set) var droppedCount = 0
 
     /// Takes over a socket that listens, which it closes in the end; also if this throws. Called on the loop, as are
     /// the callbacks.
@@ -61,9 +58,6 @@ package final class Listener {
     /// Where it listens, with the port that the system chose; `nil` once it is closed.
     package var address: SocketAddress? { watch == nil ? nil : socket.localAddress }
 
-    /// Whether the listener pauses after a shortage.
-    package var isResting: Bool { pause != nil }
-
     /// Stops listening; connections that wait are refused by the system.
     package func close() {
         guard let watch else { return }
@@ -83,7 +77,6 @@ package final class Listener {
     private func accept() {
         var refused = 0
         defer {
-            droppedCount += refused
             if refused > 0 { onShortage(.tooManyOpenFiles, refused) }
         }
         for _ in 0..<Self.acceptsPerTurn {
@@ -93,9 +86,7 @@ package final class Listener {
             case .accepted(let accepted, _) where accepted.descriptor.isAmongLast(reservedCount):
                 accepted.close()
                 refused += 1
-            case .accepted(let accepted, let peer):
-                acceptedCount += 1
-                onAccept(accepted, peer)
+            case .accepted(let accepted, let peer): onAccept(accepted, peer)
             case .aborted: continue
             case .wouldBlock: return
             case .failed(let errno): return rest(after: errno)
@@ -105,7 +96,6 @@ package final class Listener {
 
     private func rest(after errno: Errno) {
         let closed = errno.isDescriptorShortage ? dropWaiting() : 0
-        droppedCount += closed
         if let watch { loop.update(watch, to: []) }
         let end = loop.now.advanced(byMilliseconds: Self.pauseMilliseconds)
         pause = loop.schedule(at: end) { [weak self] in self?.wakeUp() }

@@ -1,10 +1,11 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveSystem
 import ConclaveWire
 import Foundation
 import Synchronization
 import TestLanes
+
+@testable import ConclaveSystem
 
 /// A listening socket whose every answer the test plays itself.
 ///
@@ -24,7 +25,7 @@ final class FakeServer: Sendable {
     init() throws {
         let listener = try OwnedSocket(Socket.listen(on: .loopback(port: 0)))
         // Handed on to what is accepted, so that tests fill it soon.
-        try listener.socket.setReceiveBuffer(bytes: 65_536)
+        try listener.socket.setOption(SOL_SOCKET, SO_RCVBUF, 65_536, "SO_RCVBUF")
         self.listener = listener
         connectString = listener.socket.localAddress?.description ?? ""
         _ = try ThreadHandle(name: "fake server") { [peers, weak self] in

@@ -74,7 +74,7 @@ final class TemporaryDirectory {
         let file = try disk.open(path("a"))
         defer { disk.close(file) }
         #expect(
-            reason { try disk.write(file, ([1] as [UInt8]).span, at: 0) } == .other(errno: Errno.badDescriptor.rawValue)
+            reason { try disk.write(file, ([1] as [UInt8]).span, at: 0) } == .other(errno: EBADF)
         )
     }
 

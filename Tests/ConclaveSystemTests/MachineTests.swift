@@ -93,7 +93,7 @@ import Testing
         #expect(sleeper.status == nil)
         #expect(sleeper.signal(.terminate))
         #expect(await sleeper.wait() == .signalled(.terminate))
-        #expect(await sleeper.wait().shellCode == 143)
+        #expect(await sleeper.wait() == .signalled(.terminate), "a second wait")
         let error = #expect(throws: SystemError.self) { _ = try ChildProcess(["no-such-program-anywhere"]) }
         #expect(error?.errno == .notFound)
         #expect(throws: SystemError.self) { _ = try ChildProcess([]) }

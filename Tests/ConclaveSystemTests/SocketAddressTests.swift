@@ -31,8 +31,8 @@ import Testing
 
     @Test("Hosts are read with and without brackets")
     func hosts() {
-        #expect(SocketAddress(host: "::1", port: 5) == .loopback6(port: 5))
-        #expect(SocketAddress(host: "[::1]", port: 5) == .loopback6(port: 5))
+        #expect(SocketAddress(host: "::1", port: 5)?.javaDescription == "[0:0:0:0:0:0:0:1]:5")
+        #expect(SocketAddress(host: "[::1]", port: 5)?.javaDescription == "[0:0:0:0:0:0:0:1]:5")
         #expect(SocketAddress(host: "127.0.0.1", port: 5) == .loopback(port: 5))
         #expect(SocketAddress(host: "example.org", port: 5) == nil)
     }
@@ -49,8 +49,8 @@ import Testing
 
     @Test("Java's form has all eight groups")
     func javaForm() {
-        #expect(SocketAddress.loopback6(port: 2181).javaHost == "0:0:0:0:0:0:0:1")
-        #expect(SocketAddress.loopback6(port: 2181).javaDescription == "[0:0:0:0:0:0:0:1]:2181")
+        #expect(SocketAddress(host: "::1", port: 2181)?.javaHost == "0:0:0:0:0:0:0:1")
+        #expect(SocketAddress(host: "::1", port: 2181)?.javaDescription == "[0:0:0:0:0:0:0:1]:2181")
         #expect(SocketAddress.loopback(port: 2181).javaDescription == "127.0.0.1:2181")
     }
 
@@ -63,7 +63,7 @@ import Testing
 
     @Test("Loopback and any are known as such")
     func kinds() {
-        #expect(SocketAddress.loopback(port: 1).isLoopback && SocketAddress.loopback6(port: 1).isLoopback)
+        #expect(SocketAddress.loopback(port: 1).isLoopback && SocketAddress("[::1]:1")?.isLoopback == true)
         #expect(SocketAddress.ipv4(127, 9, 9, 9, port: 1).isLoopback)
         #expect(
             !SocketAddress.any(port: 1).isLoopback && SocketAddress.any(port: 1).isAny

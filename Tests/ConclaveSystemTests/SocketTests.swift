@@ -1,7 +1,9 @@
 import ConclaveCore
-import ConclaveSystem
+import Foundation
 import TestLanes
 import Testing
+
+@testable import ConclaveSystem
 
 /// Blocks until a descriptor is ready, as tests without a loop must.
 func waitUntil(_ interest: Interest, _ socket: Socket) throws(SystemError) {
@@ -87,7 +89,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
             try client.finishConnecting()
             Issue.record("connected to nobody")
         } catch {
-            #expect(error.errno == .connectionRefused)
+            #expect(error.errno.rawValue == ECONNREFUSED)
         }
     }
 
@@ -113,7 +115,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
             left.close()
             right.close()
         }
-        try left.setSendBuffer(bytes: 4_096)
+        try left.setOption(SOL_SOCKET, SO_SNDBUF, 4_096, "SO_SNDBUF")
         let many = [UInt8](repeating: 7, count: 1 << 20)
         guard case .bytes(let count) = left.send(many, from: 0) else {
             Issue.record("nothing sent")

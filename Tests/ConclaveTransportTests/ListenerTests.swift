@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveSystem
 import ConclaveTransport
+import Foundation
 import Synchronization
 import TestLanes
 import Testing
@@ -43,7 +44,6 @@ import Testing
             #expect(try peer.receive(2) == [1, 2])
             #expect(log.events == [.accepted(peer.socket.localAddress)])
             await loop.perform {
-                #expect(listener.value.acceptedCount == 1)
                 listener.value.close()
                 listener.value.close()
                 #expect(listener.value.address == nil)
@@ -85,7 +85,7 @@ import Testing
                 Issue.record("connected to nobody")
                 return
             }
-            #expect(refused.errno == .connectionRefused)
+            #expect(refused.errno.rawValue == ECONNREFUSED)
             // A listener that accepts nothing and whose queue is full leaves attempts hanging.
             let full = try Socket.listen(on: .loopback(port: 0), backlog: 0)
             let fullAddress = try #require(full.localAddress)
@@ -112,7 +112,7 @@ import Testing
             let isShort = Atomic(false)
             let failures = Atomic(0)
             // While short, every first call fails; the second, made with the reserve's number, works.
-            let (listener, address) = try await makeServer(on: loop, log) { socket in
+            let (_, address) = try await makeServer(on: loop, log) { socket in
                 if isShort.load(ordering: .relaxed), failures.add(1, ordering: .relaxed).newValue % 2 == 1 {
                     return .failed(.tooManyOpenFiles)
                 }
@@ -125,7 +125,7 @@ import Testing
             let dropped = try Peer(connectingTo: address)
             #expect(try dropped.receive(1).isEmpty)
             await log.wait { $0.contains(.shortage(.tooManyOpenFiles, closed: 1)) }
-            #expect(await loop.perform { listener.value.droppedCount } == 1)
+            #expect(log.events.count { $0 == .shortage(.tooManyOpenFiles, closed: 1) } == 1)
             try served.send([2])
             #expect(try served.receive(1) == [2])
             isShort.store(false, ordering: .relaxed)
@@ -141,7 +141,7 @@ import Testing
         try await withLoop { loop in
             let log = Log<Event>()
             // With all of them reserved there is none for anybody.
-            let (listener, address) = try await makeServer(on: loop, log, reservedCount: .max)
+            let (_, address) = try await makeServer(on: loop, log, reservedCount: .max)
             for _ in 0..<2 {
                 let refused = try Peer(connectingTo: address)
                 #expect(try refused.receive(1).isEmpty)
@@ -152,10 +152,8 @@ import Testing
                 $0.allSatisfy { if case .shortage(.tooManyOpenFiles, _) = $0 { true } else { false } }
                     && $0.reduce(0) { if case .shortage(_, let closed) = $1 { $0 + closed } else { $0 } } == 2
             }
-            await loop.perform {
-                #expect(listener.value.droppedCount == 2 && listener.value.acceptedCount == 0)
-                #expect(!listener.value.isResting)
-            }
+            // A listener that rests has a timer.
+            #expect(await loop.perform { loop.load.timers } == 0)
         }
     }
 

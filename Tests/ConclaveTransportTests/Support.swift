@@ -1,8 +1,10 @@
 import ConclaveCore
-import ConclaveSystem
 import ConclaveTransport
+import Foundation
 import Synchronization
 import Testing
+
+@testable import ConclaveSystem
 
 /// What happened, in order, for tests that wait for it.
 final class Log<Event: Sendable>: Sendable {
@@ -162,7 +164,7 @@ func makeConnection(
     sendBuffer: Int32? = nil
 ) async throws -> (connection: Confined<Connection>, peer: Peer) {
     let (left, right) = try Socket.pair()
-    if let sendBuffer { try left.setSendBuffer(bytes: sendBuffer) }
+    if let sendBuffer { try left.setOption(SOL_SOCKET, SO_SNDBUF, sendBuffer, "SO_SNDBUF") }
     let connection = try await loop.perform {
         Confined(
             try Connection(loop: loop, socket: left, peerAddress: nil, delegate: recorder, options: options))

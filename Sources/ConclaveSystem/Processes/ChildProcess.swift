@@ -12,14 +12,6 @@ import Darwin
 package enum ExitStatus: Equatable, Sendable {
     case exited(code: Int32)
     case signalled(Signal)
-
-    /// What a shell would report: the code, or 128 and the signal's number.
-    package var shellCode: Int32 {
-        switch self {
-        case .exited(let code): code
-        case .signalled(let signal): 128 + signal.rawValue
-        }
-    }
 }
 
 /// A child process: posix_spawnp(3), started and waited for by a thread of its own, so that a child that asks to be

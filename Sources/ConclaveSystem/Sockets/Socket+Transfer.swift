@@ -112,16 +112,6 @@ extension Socket {
         try setOption(Self.tcpLevel, TCP_KEEPCNT, count, "TCP_KEEPCNT")
     }
 
-    /// SO_SNDBUF. Linux doubles the number and has a minimum of its own.
-    package func setSendBuffer(bytes: Int32) throws(SystemError) {
-        try setOption(SOL_SOCKET, SO_SNDBUF, bytes, "SO_SNDBUF")
-    }
-
-    /// SO_RCVBUF. Linux doubles the number and has a minimum of its own.
-    package func setReceiveBuffer(bytes: Int32) throws(SystemError) {
-        try setOption(SOL_SOCKET, SO_RCVBUF, bytes, "SO_RCVBUF")
-    }
-
     /// setsockopt(2) of a number.
     func setOption(_ level: Int32, _ option: Int32, _ value: Int32, _ name: StaticString) throws(SystemError) {
         var value = value

@@ -34,10 +34,6 @@ package struct SocketAddress: Hashable, Sendable {
 
     /// 127.0.0.1
     package static func loopback(port: UInt16) -> SocketAddress { ipv4(127, 0, 0, 1, port: port) }
-    /// ::1
-    package static func loopback6(port: UInt16) -> SocketAddress {
-        SocketAddress(family: .ipv6, high: 0, low: 1, scope: 0, port: port)
-    }
     /// 0.0.0.0: every IPv4 address of the machine.
     package static func any(port: UInt16) -> SocketAddress { ipv4(0, 0, 0, 0, port: port) }
     /// [::]: every address of the machine of both families, unless the listener is made for IPv6 only.

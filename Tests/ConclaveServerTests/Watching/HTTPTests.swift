@@ -79,7 +79,7 @@ import Testing
             "dataDir=/d\nclientPort=1\nadmin.serverAddress=0.0.0.0\n" + (isAsked ? "conclave.consoleFrom=any" : "")
         let settings = try ServerConfiguration.parse(text: text, file: "f").configuration.http
         #expect(settings.showsConsole(to: .ipv4(192, 0, 2, 1, port: 1)) == isAsked)
-        #expect(settings.showsConsole(to: .loopback6(port: 1)))
+        #expect(SocketAddress(host: "::1", port: 1).map { settings.showsConsole(to: $0) } == true)
     }
 
     @Test("Other servers are asked at their listed port, or at the same one if they have a host of their own")

@@ -282,6 +282,7 @@ let package = Package(
                 "TestLanes",
             ],
             swiftSettings: strict),
-        .testTarget(name: "TidyTests", dependencies: ["TestLanes"], swiftSettings: strict),
+        .executableTarget(name: "type-sizes", path: "Tests/TypeSizes", swiftSettings: strict),
+        .testTarget(name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], swiftSettings: strict),
     ]
 )

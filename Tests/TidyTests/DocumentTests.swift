@@ -2,6 +2,8 @@ import Foundation
 import TestLanes
 import Testing
 
+@testable import type_sizes
+
 /// The rules of the house for what people read.
 @Suite("Documents", .aside) struct DocumentTests {
     let top = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -67,7 +69,7 @@ import Testing
     @Test("Comments cite only documents of the repository")
     func citedDocuments() throws {
         let names = Set(pages.keys.compactMap { $0.split(separator: "/").last.map(String.init) })
-        for file in try SourceTree().files {
+        for file in try SourceTree.project.get().files {
             for (index, line) in file.lines.enumerated() where line.contains("//") {
                 for match in line.matches(of: /\b[\w-]+\.md\b/) {
                     #expect(names.contains(String(match.output)), "\(file.path):\(index + 1): \(line)")
@@ -87,7 +89,8 @@ import Testing
 
     @Test("The version of this release is the newest one in the list of changes")
     func version() throws {
-        let release = try #require(SourceTree().files.first { $0.path == "Sources/ConclaveCore/Release.swift" })
+        let release = try #require(
+            SourceTree.project.get().files.first { $0.path == "Sources/ConclaveCore/Release.swift" })
         let version = try #require(release.lines.joined(separator: "\n").firstMatch(of: /version = "([^"]+)"/)).1
         let changes = try #require(pages["CHANGELOG.md"])
         #expect(try #require(changes.firstMatch(of: /\n## (\S+)/)).1 == version)

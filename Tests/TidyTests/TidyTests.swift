@@ -2,16 +2,18 @@ import Foundation
 import TestLanes
 import Testing
 
+@testable import type_sizes
+
 /// The rules of the house, checked over the project's own sources.
 @Suite(.aside) struct TidyTests {
     let tree: SourceTree
 
-    init() throws { tree = try SourceTree() }
+    init() throws { tree = try SourceTree.project.get() }
 
     @Test("The sources were found")
     func sourcesWereFound() {
         #expect(tree.files.count > 50)
-        for module in SourceTree.pureModules where module != "ConclaveConsensus" {
+        for module in SourceTree.pureModules {
             #expect(!tree.module(module).isEmpty, "no files in \(module)")
         }
     }

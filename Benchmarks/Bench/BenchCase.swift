@@ -26,8 +26,8 @@ struct Sample: Sendable {
 }
 
 /// Where a case is measured.
+// SAFETY: Cases run one after the other, and only the task of the running case uses `group`.
 struct Target: @unchecked Sendable {
-    // Only the one task that measures uses it.
     let group: ServerGroup
     let arguments: BenchArguments
     let repetition: Int

@@ -37,7 +37,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
     /// Answers all tickets. It is cancelled when all callers have left.
     typealias Work = @Sendable ([BatchTicket<Call>]) async -> Void
 
-    /// Safe to send: its variables are read and written only inside `lanes.withLock`, and `work` never changes.
+    // SAFETY: Its variables are read and written only inside `lanes.withLock`, and `work` never changes.
     private final class Batch: @unchecked Sendable {
         enum Phase {
             case waiting

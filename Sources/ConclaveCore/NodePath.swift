@@ -43,7 +43,7 @@ package struct NodePath: Hashable, Sendable {
 extension NodePath {
     @usableFromInline
     package func hash(into hasher: inout Hasher) {
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe utf8.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
     }
 

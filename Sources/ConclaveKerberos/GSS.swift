@@ -2,8 +2,8 @@ import CConclaveSecurity
 import ConclaveIdentity
 
 /// The system's Kerberos library, loaded when it is first used. Its calls may wait for files and for the network.
+// SAFETY: It holds pointers to functions and constants of a library that stays loaded. None of them changes.
 struct GSS: @unchecked Sendable {
-    // Functions and constants, which never change.
     let functions: conclave_gss_functions
 
     static let shared: Result<GSS, SecurityError> = {

@@ -30,6 +30,7 @@ package struct KerberosService: Sendable {
 /// ```
 ///
 /// The proof and the empty token are left out for a client that asks for none. Only a ``KerberosWorker`` touches the state.
+// SAFETY: Only `step` uses `stage`. Its owner gives all steps to one worker, which runs them one after the other.
 package final class KerberosConversation: @unchecked Sendable {
     private enum Stage {
         case accepting(KerberosService)

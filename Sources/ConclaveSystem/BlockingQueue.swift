@@ -9,7 +9,7 @@ import Darwin
 /// A bounded queue between threads whose reader may block: `pthread_mutex_t` and `pthread_cond_t`.
 ///
 /// For the threads that do blocking work (storage); event loops have their own way of being woken.
-// Safe to share: every access to `elements` and `isClosed` happens with the mutex held.
+// SAFETY: Every access to `elements` and `isClosed` happens with the mutex held.
 package final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let condition: UnsafeMutablePointer<pthread_cond_t>

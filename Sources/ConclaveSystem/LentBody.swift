@@ -3,7 +3,8 @@ import Synchronization
 /// A closure that is neither `Sendable` nor escaping, lent to another task while the task that owns it waits.
 ///
 /// It runs on the owner's actor, whichever task calls it.
-// Safe to share: the owner is suspended from before the loan until after it, and only who sets `hasBegun` touches the rest.
+// SAFETY: The owner waits during the loan. Only the task that sets `hasBegun` takes `body` and writes `result`; others read
+// `result` after `hasEnded`. The owner takes it last, provided that no call of `run` outlives the borrower.
 package final class LentBody<R, Failure: Error>: @unchecked Sendable {
     private let hasBegun = Atomic(false)
     private let hasEnded = Atomic(false)

@@ -16,7 +16,7 @@ package final class ThreadHandle: Sendable {
         case joined
     }
 
-    // pthread_t is a plain number with glibc and a pointer elsewhere; it is only ever given back to pthread functions.
+    // SAFETY: pthread_t is a number with glibc and a pointer elsewhere. It is only given back to pthread functions.
     private struct Box: @unchecked Sendable { var state: State }
     private let box: Mutex<Box>
 

@@ -3,9 +3,9 @@ import ConclaveIdentity
 import ConclaveSystem
 
 /// The system's OpenSSL, loaded when TLS is first used. `library.SSL_read(…)` calls the function of that name.
+// SAFETY: The table of functions is written before the value is made, and never changed or freed.
 @dynamicMemberLookup
 struct OpenSSL: @unchecked Sendable {
-    // Written before the value is made, and never freed.
     private let functions: UnsafePointer<conclave_tls_functions>
 
     /// The library of this process, or why there is none.
@@ -157,6 +157,8 @@ struct OpenSSL: @unchecked Sendable {
 }
 
 /// One reference to an object of the library, which counts its references atomically.
+// SAFETY: Both properties are constant. Objects that threads share (contexts, stores, keys, certificates, CRLs) are set up before
+// that, and the library locks what it changes in them later. A session passes between threads under a mutex.
 final class Owned: @unchecked Sendable {
     typealias Free = @convention(c) (OpaquePointer?) -> Void
 

@@ -26,7 +26,7 @@ final class RecordWindow {
         return window.check.judge(check, library) ? 1 : 0
     }
 
-    // Never changed after it is made.
+    // SAFETY: The initialiser runs once, and nothing changes or frees the method afterwards.
     nonisolated(unsafe) private static let method: OpaquePointer? = {
         let sourceAndSink: Int32 = 0x0400
         guard let method = library.BIO_meth_new(library.BIO_get_new_index() | sourceAndSink, "conclave") else {
@@ -58,7 +58,7 @@ final class RecordWindow {
     }()
 }
 
-// Windows are made only for a context, which has loaded the library.
+// SAFETY: Windows are made only for a context, which exists only if this same result is a success.
 private let library = try! OpenSSL.shared.get()
 
 private func window(of bio: OpaquePointer?) -> RecordWindow? {

@@ -16,7 +16,7 @@ package final class EventLoop: Sendable {
     private let inbox = Mutex(Inbox())
     /// The thread that may touch `state`, 0 if there is none.
     private let owner = Atomic<UInt>(0)
-    // Touched only by the thread named by `owner`; ownership passes on under the inbox lock.
+    // SAFETY: Between `init` and `deinit` only the thread in `owner` uses it, as `onLoop` checks. Ownership passes under the inbox lock.
     nonisolated(unsafe) private let state: LoopState
     private let waker: EventWakeup
     private let thread = Mutex<ThreadHandle?>(nil)

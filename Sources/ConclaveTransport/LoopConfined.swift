@@ -1,5 +1,5 @@
 /// Carries something that lives on one event loop across threads, without letting anybody touch it elsewhere.
-// Safe to share: `value` is only reached through `withValue`, which traps off the loop.
+// SAFETY: `value` is only reached through `withValue`, which traps off the loop.
 package final class LoopConfined<Value>: @unchecked Sendable {
     private let loop: EventLoop
     private let value: Value

@@ -5,7 +5,7 @@ import Synchronization
 
 /// TLS on a socket to which one thread at a time sends while another one reads.
 package final class SecureStream: Sendable {
-    // Only reached through the mutex.
+    // SAFETY: The stream takes the engine over, and reaches it only through the mutex.
     private struct Shared: @unchecked Sendable {
         let engine: TLSEngine
         /// What reading has produced. It goes out before the next records.

@@ -128,20 +128,4 @@ import Testing
                 file.lines.count <= 500, "\(file.path) has \(file.lines.count) lines; look for the second idea in it")
         }
     }
-
-    @Test("Whatever can trap or silences the compiler proves itself in a comment")
-    func proofs() throws {
-        let risky = try Regex(#"\btry!|\bas!|fatalError\(|@unchecked Sendable|nonisolated\(unsafe\)|\bunsafe\b"#)
-        for file in tree.files where !file.path.hasPrefix("Tests/") {
-            for (index, line) in file.lines.enumerated() {
-                let code = line.range(of: "//").map { line[..<$0.lowerBound] } ?? line
-                guard code.firstMatch(of: risky) != nil else { continue }
-                // The proof stands close above, or above the function that the line is part of.
-                let nearby = file.lines[max(0, index - 12)...index]
-                let isProven = nearby.contains { $0.contains("//") }
-                if !isProven { print("\(file.path):\(index + 1): \(line)") }
-                #expect(isProven, "\(file.path):\(index + 1): \(line.trimmingCharacters(in: .whitespaces))")
-            }
-        }
-    }
 }

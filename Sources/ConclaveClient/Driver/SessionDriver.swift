@@ -25,7 +25,7 @@ package final class SessionDriver: Sendable {
     let isFlushDue = Atomic(false)
     /// Fired when the session is over.
     let isOver = OneShot<Void>()
-    // Touched only on the loop.
+    // SAFETY: Only `collect` and `perform` use it. They run in the runtime's callbacks and submitted work, all on its one loop.
     nonisolated(unsafe) let side: LoopSide
     /// Whether a request may be due before anything else is, so that the timer must look at it.
     let hasRequestTimeout: Bool

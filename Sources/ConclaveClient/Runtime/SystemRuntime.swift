@@ -6,7 +6,7 @@ import ConclaveTransport
 /// The system's clocks, chance and tasks, and one session's connections on a loop.
 package final class SystemRuntime: ClientRuntime {
     let loop: EventLoop
-    // Touched only on the loop.
+    // SAFETY: Only the methods under "On the loop" use it. The resolver's callbacks go back to the loop before they do.
     nonisolated(unsafe) private let lines = Lines()
 
     private final class Lines {

@@ -12,7 +12,7 @@ package final class SessionLocals: Sendable {
     /// The one of a type; it is made when it is first asked for.
     package subscript<Local: SessionLocal>(type: Local.Type) -> Local {
         objects.withLock { objects in
-            // Safe: it is kept under its type.
+            // SAFETY: It is kept under its type.
             if let known = objects[ObjectIdentifier(type)] { return unsafeDowncast(known, to: Local.self) }
             let new = Local()
             objects[ObjectIdentifier(type)] = new

@@ -81,7 +81,7 @@ final class AdminLink {
     }
 }
 
-// Safe to share: after `init` it is used only on its loop.
+// SAFETY: After `init`, it is used only in work that is submitted to its loop, and in callbacks of that loop.
 private final class Line: ConnectionDelegate, @unchecked Sendable {
     typealias Failure = HTTPAnswer.Failure
 

@@ -11,7 +11,7 @@ extension ElectionLinks {
     /// Collects the handshake of an accepted connection and acts on it.
     mutating func receivedHandshake(_ bytes: Span<UInt8>, at place: Int, now: Instant) {
         let link = halfOpen[place].link
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe halfOpen[place].bytes.append(contentsOf: $0) }
         // It would pass for the old form of the handshake, which is only an id.
         guard !halfOpen[place].bytes.starts(with: Self.tlsRecord) else {

@@ -45,7 +45,7 @@ package struct ByteReader: Sendable {
     package mutating func readInt32() throws(DecodingError) -> Int32 {
         guard remaining >= 4 else { throw .cut }
         defer { offset += 4 }
-        // Safe: the guard above and the initialiser's check keep the four bytes inside the array.
+        // SAFETY: The guard above and the initialiser's check keep the four bytes inside the array.
         return Int32(bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Int32.self))
     }
 
@@ -53,7 +53,7 @@ package struct ByteReader: Sendable {
     package mutating func readInt64() throws(DecodingError) -> Int64 {
         guard remaining >= 8 else { throw .cut }
         defer { offset += 8 }
-        // Safe for the same reason as above.
+        // SAFETY: The guard above and the initialiser's check keep the eight bytes inside the array.
         return Int64(bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Int64.self))
     }
 

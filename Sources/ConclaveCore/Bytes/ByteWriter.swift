@@ -23,13 +23,13 @@ package struct ByteWriter: Sendable {
 
     @inlinable
     package mutating func writeInt32(_ value: Int32) {
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe bytes.append(contentsOf: $0) }
     }
 
     @inlinable
     package mutating func writeInt64(_ value: Int64) {
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe bytes.append(contentsOf: $0) }
     }
 

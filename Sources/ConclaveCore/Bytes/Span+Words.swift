@@ -18,7 +18,7 @@ extension Span<UInt8> {
     @inline(__always)
     func word(at index: Int) -> UInt64 {
         precondition(index >= 0 && index <= count &- 8, "a word outside of its bytes")
-        // Safe: the bounds have just been checked, and any bytes are a number.
+        // SAFETY: The bounds have just been checked, and any bytes are a number.
         return UInt64(littleEndian: unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self))
     }
 }

@@ -65,7 +65,7 @@ package struct CRC32: Equatable, Sendable {
     private static func share(_ word: UInt64, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
         var (result, lane, rest) = (UInt32(0), 0, Int(truncatingIfNeeded: word))
         while lane < 8 {
-            // Safe: there are 32 tables of 256 entries.
+            // SAFETY: There are 32 tables of 256 entries. Callers pass 0...24 and `lane` is in 0...7, so the table is in 0...31.
             result ^= unsafe tables[unchecked: (following &+ 7 &- lane) &* 256 &+ rest & 0xFF]
             rest &>>= 8
             lane &+= 1

@@ -23,7 +23,7 @@ extension NodeName: Hashable, Comparable {
 
     package func hash(into hasher: inout Hasher) {
         var text = text
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         text.withUTF8 { unsafe hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
     }
 }
@@ -48,7 +48,7 @@ extension String {
     package func isSameNode(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         var (left, right) = (self, other)
-        // Safe: the pointers do not leave the closures. The views of the strings are slower.
+        // SAFETY: The pointers do not leave the closures. The views of the strings are slower.
         return left.withUTF8 { left in right.withUTF8 { unsafe left.elementsEqual($0) } }
     }
 

@@ -118,7 +118,7 @@ final class StorageWorker: Sendable {
 }
 
 /// Moves a value into a thread's closure once.
-// Safe to share: whoever made the value only hands it over, and only the new thread takes it, after it was stored.
+// SAFETY: Whoever made the value only hands it over, and only the new thread takes it, after it was stored.
 private final class Handover<Value>: @unchecked Sendable {
     private var value: Value?
 

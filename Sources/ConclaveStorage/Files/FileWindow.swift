@@ -61,7 +61,7 @@ extension Span<UInt8> {
     /// The index of the first byte that is not zero. Cost: eight bytes a step.
     var firstNonZero: Int? {
         var index = 0
-        // Safe: the loop's condition leaves eight bytes from index.
+        // SAFETY: The loop's condition leaves eight bytes from index.
         while count - index >= 8, unsafe bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self) == 0 {
             index += 8
         }
@@ -75,7 +75,7 @@ extension Span<UInt8> {
     /// The index of the last byte that is not zero. Cost: eight bytes a step.
     var lastNonZero: Int? {
         var end = count
-        // Safe: the loop's condition leaves eight bytes before end.
+        // SAFETY: The loop's condition leaves eight bytes before end.
         while end >= 8, unsafe bytes.unsafeLoadUnaligned(fromByteOffset: end - 8, as: UInt64.self) == 0 { end -= 8 }
         while end > 0 {
             if self[end - 1] != 0 { return end - 1 }

@@ -218,9 +218,9 @@ extension LogFormat {
     /// Checksum and length of an entry; `bytes` holds 12.
     static func entryHeader(_ bytes: Span<UInt8>) -> (checksum: Int64, length: Int32) {
         precondition(bytes.count == entryHeaderBytes, "an entry's header has 12 bytes, not \(bytes.count)")
-        // Safe: the precondition leaves all of them inside.
+        // SAFETY: The precondition leaves bytes 0..<8 inside.
         let checksum = unsafe bytes.bytes.unsafeLoadUnaligned(fromByteOffset: 0, as: Int64.self)
-        // Safe: the same.
+        // SAFETY: The precondition leaves bytes 8..<12 inside.
         let length = unsafe bytes.bytes.unsafeLoadUnaligned(fromByteOffset: 8, as: Int32.self)
         return (Int64(bigEndian: checksum), Int32(bigEndian: length))
     }

@@ -193,7 +193,8 @@ private struct Arrival {
     var origin: Int32
 }
 
-/// Where the signal handler writes. Set once, before the handler can run.
+/// Where the signal handler writes.
+// SAFETY: It is written under `isReading` before the first handler is installed, and only read afterwards.
 nonisolated(unsafe) private var pipeWriteEnd: Int32 = -1
 
 /// Runs between any two instructions of any thread: it may only make calls that the system allows there, and must leave

@@ -58,13 +58,13 @@ package enum TerminalMode {
         }
     }
 
+    // SAFETY: A descriptor and a termios are plain numbers.
     private struct Saved: @unchecked Sendable {
-        // termios is plain numbers.
         var descriptor: FileDescriptor
         var mode: termios
     }
 
     private static let saved = Mutex<Saved?>(nil)
-    // Touched only under the lock of `saved`.
+    // SAFETY: Only `makeRaw` uses it, under the lock of `saved`.
     nonisolated(unsafe) private static var isExitHandlerSet = false
 }

@@ -10,14 +10,15 @@ enum ByteRuns {
         else { return false }
         var index = 0
         while count - index >= 8 {
-            // Safe: the guard keeps all `count` bytes inside both spans, and eight of them are left.
+            // SAFETY: The guard keeps all `count` bytes inside `left`, and eight of them remain.
             let first = unsafe left.bytes.unsafeLoadUnaligned(fromByteOffset: leftStart + index, as: UInt64.self)
+            // SAFETY: The guard keeps all `count` bytes inside `right`, and eight of them remain.
             let second = unsafe right.bytes.unsafeLoadUnaligned(fromByteOffset: rightStart + index, as: UInt64.self)
             if first != second { return false }
             index += 8
         }
         while index < count {
-            // Safe for the same reason.
+            // SAFETY: The guard keeps all `count` bytes inside both spans, and `index` is in 0..<count.
             if unsafe left[unchecked: leftStart + index] != right[unchecked: rightStart + index] { return false }
             index += 1
         }
@@ -29,9 +30,11 @@ enum ByteRuns {
     static func copy(_ source: Span<UInt8>, into target: inout [UInt8], at start: Int) {
         precondition(start >= 0 && target.count - start >= source.count, "a run leaves its block")
         guard !source.isEmpty else { return }
-        // Safe: the precondition keeps the run inside the target, and the pointers do not leave the closures.
+        // SAFETY: `destination` does not leave the closure.
         unsafe target.withUnsafeMutableBytes { destination in
+            // SAFETY: `bytes` does not leave the closure.
             unsafe source.withUnsafeBytes { bytes in
+                // SAFETY: The precondition leaves room for all of `bytes` from `start` on.
                 unsafe UnsafeMutableRawBufferPointer(rebasing: destination[start...]).copyMemory(from: bytes)
             }
         }

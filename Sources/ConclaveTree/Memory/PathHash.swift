@@ -34,7 +34,7 @@ struct PathHash: Sendable {
             high = load(path, count - 8)
         } else {
             while index < count {
-                // Safe: index is below count.
+                // SAFETY: `index` starts at 0, only grows, and is below `count`.
                 low = low << 8 | UInt64(unsafe path[unchecked: index])
                 index += 1
             }
@@ -45,6 +45,7 @@ struct PathHash: Sendable {
     /// Eight bytes; callers have checked that they are there.
     @inline(__always)
     private func load(_ path: Span<UInt8>, _ index: Int) -> UInt64 {
+        // SAFETY: This load checks its bounds, and any eight bytes are a number.
         UInt64(littleEndian: unsafe path.bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self))
     }
 

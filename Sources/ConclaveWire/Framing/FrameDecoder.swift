@@ -48,7 +48,7 @@ package struct FrameDecoder: Sendable {
             skippedBytes -= dropped
             bytes = bytes.extracting(dropped...)
         }
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 
@@ -77,7 +77,7 @@ package struct FrameDecoder: Sendable {
     @inlinable
     package mutating func nextFrame() throws(FramingError) -> Range<Int>? {
         guard buffer.count - next >= 4 else { return nil }
-        // Safe: the guard above keeps the four bytes inside the array.
+        // SAFETY: The guard above keeps the four bytes inside the array.
         let length = Int32(
             bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(fromByteOffset: next, as: Int32.self))
         guard length >= 0 else { throw .negativeLength(length) }

@@ -31,7 +31,7 @@ package struct QuorumPacketDecoder: Sendable {
 
     package mutating func append(_ bytes: Span<UInt8>) {
         compact()
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 
@@ -113,7 +113,7 @@ package struct QuorumPacketDecoder: Sendable {
             return nil
         }
         defer { position += 4 }
-        // Safe: the guard above keeps the four bytes inside the array.
+        // SAFETY: The guard above keeps the four bytes inside the array.
         return Int32(bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int32.self))
     }
 

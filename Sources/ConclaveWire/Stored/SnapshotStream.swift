@@ -61,7 +61,7 @@ package struct SnapshotStreamDecoder: Sendable {
 
     /// Takes received bytes.
     package mutating func append(_ bytes: Span<UInt8>) {
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 

@@ -86,7 +86,7 @@ extension ByteWriter {
     /// Bytes without a length.
     @inlinable
     package mutating func writeSpan(_ value: Span<UInt8>) {
-        // Safe: the pointer does not leave the closure.
+        // SAFETY: The pointer does not leave the closure.
         unsafe value.withUnsafeBufferPointer { unsafe bytes.append(contentsOf: $0) }
     }
 }

@@ -15,7 +15,7 @@ extension ByteWriter {
     /// The bytes of a record of fixed size, made of words without padding.
     @inlinable
     mutating func writeWords<Words: BitwiseCopyable>(_ words: Words) {
-        // Safe: the pointer does not leave the closure, and tuples of words have no padding.
+        // SAFETY: The pointer does not leave the closure, and tuples of words have no padding.
         unsafe Swift.withUnsafeBytes(of: words) { unsafe bytes.append(contentsOf: $0) }
     }
 

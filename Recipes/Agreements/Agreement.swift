@@ -116,7 +116,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
     public func forget(_ id: String) async throws {
         try nodes.check(id, "the id of a change")
         try await sessions.ask { client throws(ZooKeeperError) in
-            try await Forgetting(nodes: nodes, client: client).forget(id)
+            try await HistoryPruner(nodes: nodes, client: client).forget(id)
         }
     }
 
@@ -132,7 +132,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
         try nodes.check(name, "the name of a participant")
         if let id { try nodes.check(id, "the id of a change") }
         try await sessions.ask { client throws(ZooKeeperError) in
-            try await Forgetting(nodes: nodes, client: client).forget(participant: name, in: id)
+            try await HistoryPruner(nodes: nodes, client: client).forget(participant: name, in: id)
         }
     }
 

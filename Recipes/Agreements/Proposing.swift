@@ -47,7 +47,7 @@ struct Proposing: Sendable {
                 let (decision, reading) = try await Ballot(nodes, id, attempt.client).decision(by: end)
                 // It may be that no participant is there to do it.
                 if reading.isAbortedEarly {
-                    await Forgetting(nodes: nodes, client: attempt.client).nowAndThen(among: 1)
+                    await HistoryPruner(nodes: nodes, client: attempt.client).nowAndThen(among: 1)
                 }
                 return decision
             }

@@ -42,8 +42,8 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
         let unknown = members(children.names).filter { !isID($0) }
         guard !unknown.isEmpty else { return children }
         let nodes = try await client.dataOfMany(unknown.map { NodePath.text(of: $0, below: path) })
-        let strangers = Set(names: zip(unknown, nodes).filter { $0.1?.stat.isOfSession != true }.map { $0.0 })
-        return Children(names: children.names.filter { !strangers.contains($0) }, stat: children.stat)
+        let foreignNodes = Set(names: zip(unknown, nodes).filter { $0.1?.stat.isOfSession != true }.map { $0.0 })
+        return Children(names: children.names.filter { !foreignNodes.contains($0) }, stat: children.stat)
     }
 
     /// Whether a name begins with a UUID, with or without its dashes.

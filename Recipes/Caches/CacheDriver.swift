@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// Performs the actions of a ``MirrorMachine`` with a client until the session is over or its task is cancelled.
+/// Performs the actions of a ``CacheMachine`` with a client until the session is over or its task is cancelled.
 struct CacheDriver: ~Copyable {
     /// How changes are noticed.
     enum Noticing: Sendable {
@@ -14,17 +14,17 @@ struct CacheDriver: ~Copyable {
 
     private var client: ZooKeeperClient
     private let core: CacheCore
-    private let scope: MirrorMachine.Scope
+    private let scope: CacheMachine.Scope
     private let limits: CacheLimits
     private var inbox: CacheInbox
-    private var machine: MirrorMachine
+    private var machine: CacheMachine
     private var noticing: Noticing
     /// Whether the persistent watch is armed; it outlives connections.
     private var isWatching = false
     private var hasOverflowed = false
 
     private init(
-        client: ZooKeeperClient, core: CacheCore, scope: MirrorMachine.Scope, limits: CacheLimits, noticing: Noticing
+        client: ZooKeeperClient, core: CacheCore, scope: CacheMachine.Scope, limits: CacheLimits, noticing: Noticing
     ) {
         self.client = client
         self.core = core
@@ -32,12 +32,12 @@ struct CacheDriver: ~Copyable {
         self.limits = limits
         inbox = CacheInbox(limit: limits.nodes)
         self.noticing = noticing
-        machine = MirrorMachine(root: core.path, scope: scope, limits: limits, isOneShot: noticing == .oneShot)
+        machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: noticing == .oneShot)
     }
 
     /// Starts the driver; the task ends with the last session.
     static func start(
-        _ sessions: any SessionSource, _ core: CacheCore, _ scope: MirrorMachine.Scope, _ limits: CacheLimits,
+        _ sessions: any SessionSource, _ core: CacheCore, _ scope: CacheMachine.Scope, _ limits: CacheLimits,
         noticing: Noticing = .persistent
     ) -> Task<Void, Never> {
         let client = sessions.session
@@ -88,7 +88,7 @@ struct CacheDriver: ~Copyable {
                     switch error.code {
                     case .unimplemented where noticing == .persistent:
                         noticing = .oneShot
-                        machine = MirrorMachine(root: core.path, scope: scope, limits: limits, isOneShot: true)
+                        machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: true)
                     case .noWatcher, .throttled:
                         // Somebody removed the watch, or events came faster than they were taken: armed anew.
                         isWatching = false
@@ -139,7 +139,7 @@ struct CacheDriver: ~Copyable {
     }
 
     /// - Returns: what to read now, if nothing is being read.
-    private mutating func take(_ delivery: CacheInbox.Delivery) throws(ZooKeeperError) -> [MirrorMachine.Look]? {
+    private mutating func take(_ delivery: CacheInbox.Delivery) throws(ZooKeeperError) -> [CacheMachine.Look]? {
         if let error = delivery.watchEnd { throw error }
         if delivery.isInterrupted { throw ZooKeeperError(.connectionLoss, path: core.path) }
         return perform(.noticed(delivery.noticed))
@@ -147,8 +147,8 @@ struct CacheDriver: ~Copyable {
 
     /// - Returns: what to read next, if the machine asks for it.
     @discardableResult
-    private mutating func perform(_ event: MirrorMachine.Event) -> [MirrorMachine.Look]? {
-        var looks: [MirrorMachine.Look]?
+    private mutating func perform(_ event: CacheMachine.Event) -> [CacheMachine.Look]? {
+        var looks: [CacheMachine.Look]?
         var changes: [CacheChange] = []
         for action in machine.handle(event) {
             switch action {
@@ -169,8 +169,8 @@ struct CacheDriver: ~Copyable {
 
     /// Makes looks all at once, on one connection.
     private func read(
-        _ looks: [MirrorMachine.Look], _ group: inout DiscardingTaskGroup
-    ) async throws(ZooKeeperError) -> [MirrorMachine.Finding] {
+        _ looks: [CacheMachine.Look], _ group: inout DiscardingTaskGroup
+    ) async throws(ZooKeeperError) -> [CacheMachine.Finding] {
         let root = core.path
         let reader = CacheReader(client: client, inbox: noticing == .oneShot ? inbox : nil, root: root)
         let results = await withTaskGroup(
@@ -183,7 +183,7 @@ struct CacheDriver: ~Copyable {
             for await answer in readers { results[answer.place] = answer.result }
             return results
         }
-        var findings: [MirrorMachine.Finding] = []
+        var findings: [CacheMachine.Finding] = []
         var failure: ZooKeeperError?
         for result in results {
             switch result {
@@ -234,7 +234,7 @@ private struct PlacedAnswer: Sendable {
 
 extension CacheReader {
     /// The same as ``read(_:)``, as a value.
-    fileprivate func result(of look: MirrorMachine.Look) async -> Result<Answer, ZooKeeperError> {
+    fileprivate func result(of look: CacheMachine.Look) async -> Result<Answer, ZooKeeperError> {
         do throws(ZooKeeperError) { return .success(try await read(look)) } catch { return .failure(error) }
     }
 }

@@ -5,7 +5,7 @@ import ConclaveCore
 struct CacheReader: Sendable {
     /// What a look has brought.
     struct Answer: Sendable {
-        var finding: MirrorMachine.Finding
+        var finding: CacheMachine.Finding
         var armed: [(key: CacheInbox.WatchKey, watch: Watch)] = []
     }
 
@@ -14,7 +14,7 @@ struct CacheReader: Sendable {
     let inbox: CacheInbox?
     let root: String
 
-    func read(_ look: MirrorMachine.Look) async throws(ZooKeeperError) -> Answer {
+    func read(_ look: CacheMachine.Look) async throws(ZooKeeperError) -> Answer {
         var answer = Answer(finding: .missing)
         do throws(ZooKeeperError) {
             while true {

@@ -64,12 +64,12 @@ extension Contenders {
     ) async throws(ZooKeeperError) -> Bool {
         let ownPath = node(own.text)
         let removed = ZooKeeperError(.holdLost, path: ownPath, message: "the reader's node was removed")
-        var strangers = Strangers()
+        var foreignNodes = ForeignNodes()
         while true {
             do throws(ZooKeeperError) {
                 let children = try await attempt.client.children(of: path).names
-                try await strangers.look(at: children, below: path, before: own, with: attempt.client)
-                let names = strangers.without(children)
+                try await foreignNodes.look(at: children, below: path, before: own, with: attempt.client)
+                let names = foreignNodes.without(children)
                 guard let place = QueuePlace(of: own, isShared: false, among: names, ownHolds: others) else {
                     throw removed
                 }

@@ -107,7 +107,7 @@ extension Contenders {
             let path = node(own.name.text)
             let hold = Hold(
                 client: attempt.client, parent: self.path, path: path, token: FencingToken(own.czxid),
-                isShared: isShared, removal: .byName, marker: queue.marker, telling: attempt.telling,
+                isShared: isShared, removal: .byName, marker: queue.marker, recipeTrace: attempt.recipeTrace,
                 exit: queue.granted(own))
             hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
             return hold

@@ -69,7 +69,7 @@ struct FirstComeParent {
         var changes = stat.cversion &- (2 &* stat.version &- 1)
         if changes != sights[path]?.otherChanges ?? 0 {
             let names = try await client.children(of: path).names
-            if names.contains(where: { Strangers.isUsual($0) && ContenderName($0) != nil }) {
+            if names.contains(where: { ForeignNodes.isUsual($0) && ContenderName($0) != nil }) {
                 throw FirstComers.mixedOrders(at: path)
             }
             let lasting = LastingNode(client, at: path, acl: attempt.acl)

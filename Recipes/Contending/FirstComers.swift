@@ -53,7 +53,7 @@ struct FirstComers: Sendable {
             guard let claim = try await compete(AttemptID(drawnBy: attempt.client), attempt) else { return nil }
             let hold = Hold(
                 client: attempt.client, parent: path, path: lockPath, token: FencingToken(claim.parent.mzxid),
-                isShared: false, removal: .underVersion(claim.parent.version), telling: attempt.telling)
+                isShared: false, removal: .underVersion(claim.parent.version), recipeTrace: attempt.recipeTrace)
             hold.begin(ownWatch: nil)
             return hold
         }

@@ -11,7 +11,7 @@ extension Hold {
     ) async throws(ZooKeeperError) -> Hold? {
         let client = sessions.session
         guard !client.scopes.isClosing else { throw .closing(at: path) }
-        guard let recipe, let telling = Telling(recipe, at: path, by: client) else {
+        guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
             return try await Attempt.run(
                 sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .beginsAnew, body)
         }
@@ -20,12 +20,12 @@ extension Hold {
                 () async throws(ZooKeeperError) -> Hold? in
                 try await Attempt.run(
                     sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .beginsAnew,
-                    telling: telling, body)
+                    recipeTrace: recipeTrace, body)
             }
-            if hold == nil { telling.tell(.gaveUp, since: telling.start, reason: "others hold", to: client) }
+            if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }
             return hold
         } catch {
-            telling.tell(.gaveUp, since: telling.start, reason: error.message, to: client)
+            recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: error.message, to: client)
             throw error
         }
     }

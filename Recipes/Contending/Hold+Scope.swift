@@ -9,11 +9,11 @@ extension Hold {
     /// - Throws: `holdLost` if the hold has ended before the body, as far as the end of the body or the release shows it.
     func scope<R>(isNested: Bool = false, _ body: () async throws -> R) async throws -> R {
         let holds = TaskHolds.current + [HeldScope(first: self)]
-        let (telling, client) = (telling, client)
+        let (recipeTrace, client) = (recipeTrace, client)
         let result = await run(isNested: isNested) {
             try await TaskHolds.$current.bind(holds) {
-                guard let telling else { return try await body() }
-                return try await client.within(RecipeStep(.hold, of: telling.recipe, at: telling.path)) {
+                guard let recipeTrace else { return try await body() }
+                return try await client.within(RecipeStep(.hold, of: recipeTrace.recipe, at: recipeTrace.path)) {
                     try await body()
                 }
             }

@@ -34,7 +34,7 @@ package final class Hold: Sendable {
     /// How the next in its queue hears of a release; `nil` if by a listing.
     private let exit: QueueExit?
     /// What instruments hear of it.
-    let telling: Telling?
+    let recipeTrace: RecipeTrace?
     private let start: Instant
     let ending = OneShot<Ending>()
     private let monitors = HoldMonitors()
@@ -59,7 +59,8 @@ package final class Hold: Sendable {
     ///   - scopes: those of the hold whose place it takes.
     init(
         client: ZooKeeperClient, nodes: [HeldNode], token: FencingToken, removal: HoldRemoval.Rule,
-        marker: String? = nil, telling: Telling? = nil, exit: QueueExit? = nil, scopes: HoldScopes = HoldScopes()
+        marker: String? = nil, recipeTrace: RecipeTrace? = nil, exit: QueueExit? = nil,
+        scopes: HoldScopes = HoldScopes()
     ) {
         self.client = client
         self.nodes = nodes
@@ -67,7 +68,7 @@ package final class Hold: Sendable {
         session = client.sessionID
         self.removal = removal
         self.marker = marker
-        self.telling = telling
+        self.recipeTrace = recipeTrace
         self.exit = exit
         self.scopes = scopes
         start = client.runtime.now
@@ -75,11 +76,12 @@ package final class Hold: Sendable {
 
     convenience init(
         client: ZooKeeperClient, parent: String, path: String, token: FencingToken, isShared: Bool,
-        removal: HoldRemoval.Rule, marker: String? = nil, telling: Telling? = nil, exit: QueueExit? = nil
+        removal: HoldRemoval.Rule, marker: String? = nil, recipeTrace: RecipeTrace? = nil, exit: QueueExit? = nil
     ) {
         let node = HeldNode(parent: parent, path: path, isShared: isShared)
         self.init(
-            client: client, nodes: [node], token: token, removal: removal, marker: marker, telling: telling, exit: exit)
+            client: client, nodes: [node], token: token, removal: removal, marker: marker, recipeTrace: recipeTrace,
+            exit: exit)
     }
 
     /// The path of the recipe; where several are held together, of the first.
@@ -137,7 +139,7 @@ package final class Hold: Sendable {
 
     /// Starts to look out for the end. Detached, so that nothing of the caller's task reaches the look-out.
     func begin(ownWatch: Watch?) {
-        telling?.tell(.granted, since: telling?.start, token: token, to: client)
+        recipeTrace?.record(.granted, since: recipeTrace?.start, token: token, to: client)
         HoldRegistry.shared.insert(self)
         monitors.observeWindow(of: client) { [self] end in
             lookOut { [self] in
@@ -185,9 +187,9 @@ package final class Hold: Sendable {
         HoldRegistry.shared.remove(self)
         defer { if !isRemoving { exit?.seat?.leave(.unknown) } }
         switch how {
-        case .released: telling?.tell(.released, since: start, token: token, to: client)
+        case .released: recipeTrace?.record(.released, since: start, token: token, to: client)
         case .lost(let loss):
-            telling?.tell(.lost, since: start, token: token, reason: loss.description, to: client)
+            recipeTrace?.record(.lost, since: start, token: token, reason: loss.description, to: client)
             scopes.interruption.fire(())
         }
         return true
@@ -311,7 +313,7 @@ package final class Hold: Sendable {
             throw error
         }
         let new = Hold(
-            client: client, nodes: [node], token: token, removal: .byName, telling: telling,
+            client: client, nodes: [node], token: token, removal: .byName, recipeTrace: recipeTrace,
             scopes: scopes.isEntered ? scopes : HoldScopes())
         // Under the lock: whoever sees this one ended finds the next.
         let isReplaced = successor.withLock { successor in

@@ -127,7 +127,8 @@ struct LocalLine {
             } else if let previous = entry.previous, entries[previous]?.name == sorted[place - 1] {
                 entries[seat]?.link = .own
             } else if entry.link != .ownByNumber {
-                entries[seat]?.link = Strangers.isUsual(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
+                entries[seat]?.link =
+                    ForeignNodes.isUsual(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
             }
         }
     }

@@ -132,7 +132,7 @@ final class QueueLookout {
 
     private func glimpse(_ names: [String], from name: ContenderName) {
         let obstacle = QueuePlace(of: name, isShared: false, among: names)?.obstacle
-        if let obstacle, Strangers.isUsual(obstacle.text) { glimpsed = obstacle }
+        if let obstacle, ForeignNodes.isUsual(obstacle.text) { glimpsed = obstacle }
     }
 
     // MARK: - Listing

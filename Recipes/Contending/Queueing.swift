@@ -54,7 +54,7 @@ final class Queueing {
     /// Whether the last look has shown that nobody is before the own node, also no reader.
     private var isLowest = false
     /// Children that only look like contenders.
-    private var strangers = Strangers()
+    private var foreignNodes = ForeignNodes()
     /// What holds that ended without a release have left.
     private var orphans: [LockDelay.Orphan] = []
     /// Whether there is a note of terms that began out of turn.
@@ -262,15 +262,15 @@ final class Queueing {
     private func list(before own: ContenderName?) async throws(ZooKeeperError) -> [String] {
         let names = try await lookout.names()
         // One pass over a long queue tells that there is nothing else to look for.
-        let others = names.filter { !Strangers.isUsual($0) || HoldMarker($0) != nil }
-        try await strangers.look(at: others, below: attempt.path, before: own, with: client)
+        let others = names.filter { !ForeignNodes.isUsual($0) || HoldMarker($0) != nil }
+        try await foreignNodes.look(at: others, below: attempt.path, before: own, with: client)
         if own != nil {
             orphans = others.isEmpty ? [] : LockDelay.orphans(among: names, below: attempt.path)
             isDated = others.contains(HandOver.dateName)
             mayHaveFirstComer = others.contains(FirstComers.nodeName)
             hasOffers = others.contains(where: HandOver.isOffer)
         }
-        return strangers.without(names)
+        return foreignNodes.without(names)
     }
 
     /// Waits; `false` if only a listing tells what has happened.
@@ -287,7 +287,7 @@ final class Queueing {
     /// For whoever is woken only when the one directly before it goes. A look that fails is left out.
     private func tellPosition(_ own: Node) async {
         guard let names = try? await SharedListing.below(attempt.path, with: client).names else { return }
-        let contenders = strangers.without(names)
+        let contenders = foreignNodes.without(names)
         guard let place = QueuePlace(of: own.name, isShared: isShared, among: contenders) else { return }
         report?.tell(QueuePosition(ahead: place.ahead, total: contenders.count { ContenderName($0) != nil }))
     }

@@ -31,7 +31,7 @@ extension MasterElection {
             private var change: Watch?
             private var last: Contender??
             /// Children that only look like candidates.
-            private var strangers = Strangers()
+            private var foreignNodes = ForeignNodes()
 
             init(contenders: Contenders, comers: FirstComers?) {
                 self.contenders = contenders
@@ -77,17 +77,17 @@ extension MasterElection {
                         change = created
                         return nil
                     }
-                    strangers.relisted()
-                    let suspects = strangers.suspects(among: names).prefix(RecipeLimits.readBatch.value)
+                    foreignNodes.relisted()
+                    let suspects = foreignNodes.suspects(among: names).prefix(RecipeLimits.readBatch.value)
                     guard suspects.isEmpty else {
                         let answers = try await client.read(suspects.map { .data(contenders.node($0)) })
-                        strangers.learn(Array(suspects), answers)
+                        foreignNodes.learn(Array(suspects), answers)
                         continue
                     }
-                    guard let first = strangers.without(names).compactMap(ContenderName.init).min() else {
+                    guard let first = foreignNodes.without(names).compactMap(ContenderName.init).min() else {
                         do {
                             let (children, watch) = try await client.watchChildren(of: contenders.path)
-                            guard !strangers.without(children.names).contains(where: { ContenderName($0) != nil })
+                            guard !foreignNodes.without(children.names).contains(where: { ContenderName($0) != nil })
                             else {
                                 continue
                             }

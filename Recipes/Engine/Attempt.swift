@@ -31,7 +31,7 @@ final class Attempt {
     /// The same for a recipe that has no try of its own: it throws `deadlineExceeded` where it would wait.
     let isImmediate: Bool
     /// What instruments hear of it; `nil` for nothing.
-    let telling: Telling?
+    let recipeTrace: RecipeTrace?
     private var hasToldWaiting = false
     /// Made when they are first needed.
     private var watches: ArmedWatches?
@@ -42,14 +42,14 @@ final class Attempt {
     /// ``run(_:at:acl:by:patience:afterLoss:_:)``.
     init(
         _ client: ZooKeeperClient, _ path: String, _ acl: [ACL] = .clientDefault, isTry: Bool = false,
-        isImmediate: Bool = false, telling: Telling? = nil
+        isImmediate: Bool = false, recipeTrace: RecipeTrace? = nil
     ) {
         self.client = client
         self.path = path
         self.acl = acl
         self.isTry = isTry
         self.isImmediate = isImmediate
-        self.telling = telling
+        self.recipeTrace = recipeTrace
     }
 
     /// What becomes of an attempt whose session is lost.
@@ -67,7 +67,7 @@ final class Attempt {
     /// - Parameter patience: a try ends at once when there is no connection. So does an attempt with a timeout of zero.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
-        patience: AttemptPatience = .wait, afterLoss: AfterLoss = .ends, telling: Telling? = nil,
+        patience: AttemptPatience = .wait, afterLoss: AfterLoss = .ends, recipeTrace: RecipeTrace? = nil,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
@@ -76,7 +76,7 @@ final class Attempt {
             ? try await source.connectedSession(by: deadline, for: path) : source.session
         while true {
             do throws(ZooKeeperError) {
-                return try await run(client, at: path, acl: acl, by: deadline, patience, telling, body)
+                return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, body)
             } catch {
                 // The request was for a node below it, whose name the caller has never seen.
                 if error.code == .badArguments, let violation = NodePath(path).violation {
@@ -90,13 +90,13 @@ final class Attempt {
 
     private static func run<R: Sendable>(
         _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: AttemptPatience,
-        _ telling: Telling?, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
+        _ recipeTrace: RecipeTrace?, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
         let deadline = patience == .once || isImmediate ? Deadline(whileConnected: client, path: path) : deadline
         return try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> R in
             let attempt = Attempt(
-                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, telling: telling)
+                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
             do throws(ZooKeeperError) {
                 return try await body(attempt)
             } catch {
@@ -208,9 +208,9 @@ final class Attempt {
     func wait(upTo limit: Duration? = nil) async throws(ZooKeeperError) -> String? {
         if isImmediate { throw ZooKeeperError(.deadlineExceeded, path: path) }
         parent = nil
-        if let telling, !hasToldWaiting {
+        if let recipeTrace, !hasToldWaiting {
             hasToldWaiting = true
-            telling.tell(.waiting, to: client)
+            recipeTrace.record(.waiting, to: client)
         }
         var armed = watches ?? ArmedWatches()
         watches = nil

@@ -23,7 +23,7 @@ final class JointQueueing {
     private var id: AttemptID
     private var standing = Standing.nothing
     /// For each member, children that only look like contenders.
-    private var strangers: [Strangers]
+    private var foreignNodes: [ForeignNodes]
     private var rounds = 0
 
     /// - Parameter members: at least one; no path twice.
@@ -33,7 +33,7 @@ final class JointQueueing {
         self.members = members
         self.identity = identity
         id = AttemptID(drawnBy: attempt.client)
-        strangers = [Strangers](repeating: Strangers(), count: members.count)
+        foreignNodes = [ForeignNodes](repeating: ForeignNodes(), count: members.count)
     }
 
     private var client: ZooKeeperClient { attempt.client }
@@ -110,11 +110,11 @@ final class JointQueueing {
         let readings = try await client.read(reads)
         var look = Look(queues: try readings.prefix(members.count).map(Self.names))
         if own != nil, case .data(let node)? = readings.last { look.first = node.stat }
-        for place in members.indices { strangers[place].relisted() }
+        for place in members.indices { foreignNodes[place].relisted() }
         while true {
             var suspects: [(place: Int, name: String)] = []
             for place in members.indices {
-                suspects += strangers[place].suspects(among: look.queues[place], before: own?[place])
+                suspects += foreignNodes[place].suspects(among: look.queues[place], before: own?[place])
                     .map { (place, $0) }
             }
             if suspects.isEmpty { break }
@@ -122,10 +122,10 @@ final class JointQueueing {
             let answers = try await client.read(
                 suspects.map { .data(NodePath.text(of: $0.name, below: members[$0.place].path)) })
             for (suspect, answer) in zip(suspects, answers) {
-                strangers[suspect.place].learn([suspect.name], [answer])
+                foreignNodes[suspect.place].learn([suspect.name], [answer])
             }
         }
-        for place in members.indices { look.queues[place] = strangers[place].without(look.queues[place]) }
+        for place in members.indices { look.queues[place] = foreignNodes[place].without(look.queues[place]) }
         return look
     }
 

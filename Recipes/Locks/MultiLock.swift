@@ -136,7 +136,7 @@ public struct MultiLock: Sendable {
             guard let first = try await queue.run() else { return nil }
             let hold = Hold(
                 client: attempt.client, nodes: first.nodes, token: FencingToken(first.czxid),
-                removal: .byName, telling: attempt.telling)
+                removal: .byName, recipeTrace: attempt.recipeTrace)
             hold.begin(ownWatch: nil)
             return hold
         }

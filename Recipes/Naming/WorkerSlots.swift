@@ -167,7 +167,7 @@ public struct WorkerSlots: Sendable {
             let hold = Hold(
                 client: attempt.client, parent: slotsPath, path: node(number, id),
                 token: FencingToken(czxid), isShared: true, removal: .byName,
-                telling: Telling("worker number", at: path, by: attempt.client))
+                recipeTrace: RecipeTrace("worker number", at: path, by: attempt.client))
             hold.begin(ownWatch: nil)
             return WorkerSlot(number: number, hold)
         }

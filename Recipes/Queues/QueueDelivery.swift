@@ -38,7 +38,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
             client: core.client, parent: core.nodes.item(candidate.name),
             path: core.nodes.claim(candidate.name), token: FencingToken(claimed), isShared: false,
             removal: .underVersion(candidate.version),
-            telling: Telling("queue item", at: core.settings.path, by: core.client))
+            recipeTrace: RecipeTrace("queue item", at: core.settings.path, by: core.client))
         hold.begin(ownWatch: nil)
     }
 

@@ -203,7 +203,7 @@ public struct DistributedSemaphore: Sendable {
             let hold = Hold(
                 client: attempt.client,
                 nodes: leases.paths.map { HeldNode(parent: plan.leases, path: $0, isShared: true) },
-                token: FencingToken(leases.czxid), removal: .byName, telling: attempt.telling)
+                token: FencingToken(leases.czxid), removal: .byName, recipeTrace: attempt.recipeTrace)
             hold.begin(ownWatch: nil)
             return hold
         }

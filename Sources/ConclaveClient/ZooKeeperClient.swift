@@ -27,7 +27,7 @@ public final class ZooKeeperClient: Sendable {
     package var runtime: any ClientRuntime { driver.runtime }
 
     /// What is being removed for those who have given it up.
-    package let chores = Chores()
+    package let cleanups = CleanupCounter()
 
     /// The bodies that ``close()`` waits for.
     package let scopes = OpenScopes()

@@ -74,7 +74,7 @@ package struct RecipeJournal: Sendable {
     }
 
     /// What a copy of a tree was told.
-    struct Telling: Sendable {
+    struct CacheEvent: Sendable {
         let path: String
         let session: SessionID
         let change: CacheChange
@@ -182,7 +182,7 @@ package struct RecipeJournal: Sendable {
     var pictures: [Picture] = []
     var publications: [Publication] = []
     var sightings: [Sighting] = []
-    var tellings: [Telling] = []
+    var cacheEvents: [CacheEvent] = []
     var switches: [Switch] = []
     var snapshots: [Snapshot] = []
     var orders: [Order] = []

@@ -66,13 +66,13 @@ struct StrangerTests {
     @Test("A lock with a number that is gone at the look, and made again, is not taken for a contender")
     func madeAgain() {
         let names = ["0000000001"]
-        var strangers = Strangers()
-        strangers.learn(names, [.failed(ZooKeeperError(.noNode))])
-        #expect(strangers.suspects(among: names).isEmpty && strangers.without(names).isEmpty)
-        strangers.relisted()
-        #expect(strangers.suspects(among: names) == names)
-        strangers.learn(names, [.data(NodeData(data: [], stat: .fresh))])
-        #expect(strangers.without(names).isEmpty)
+        var foreignNodes = ForeignNodes()
+        foreignNodes.learn(names, [.failed(ZooKeeperError(.noNode))])
+        #expect(foreignNodes.suspects(among: names).isEmpty && foreignNodes.without(names).isEmpty)
+        foreignNodes.relisted()
+        #expect(foreignNodes.suspects(among: names) == names)
+        foreignNodes.learn(names, [.data(NodeData(data: [], stat: .fresh))])
+        #expect(foreignNodes.without(names).isEmpty)
     }
 }
 

@@ -84,7 +84,7 @@ import Testing
         let texts = try Regex(#"\bSet<String>|\[String\s*:|\bDictionary<String\b"#)
         let exempt = [
             // Assignments are JSON, and names that differ in their bytes only are refused.
-            "Recipes/Scheduling/SharePlan.swift",
+            "Recipes/Partitioning/SharePlan.swift",
             // What programs see; the values themselves lie under bytes.
             "Recipes/Configuration/ConfigurationSnapshot.swift",
         ]

@@ -16,10 +16,10 @@ package struct Cleaner: Sendable {
     package func start(
         _ work: @escaping @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
     ) -> Task<Void, Never> {
-        client.chores.began()
+        client.cleanups.began()
         return Task.detached(executorPreference: client.runtime.executor) { [self] in
             if !client.lacksConnection, await isDone(work) {
-                client.chores.finished()
+                client.cleanups.finished()
             } else {
                 Task.detached(executorPreference: client.runtime.executor) { [self] in await repeatUntilDone(work) }
             }
@@ -27,16 +27,16 @@ package struct Cleaner: Sendable {
     }
 
     /// How many pieces of work are not done yet.
-    package var runningCount: Int { client.chores.runningCount }
+    package var runningCount: Int { client.cleanups.runningCount }
 
     /// Returns when nothing is left to clean; tests wait for it instead of for time to pass.
-    package func waitUntilIdle() async { await client.chores.waitUntilNone() }
+    package func waitUntilIdle() async { await client.cleanups.waitUntilNone() }
 
     private func repeatUntilDone(_ work: @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void) async {
         while await client.isConnectedAgain() {
             if await isDone(work) { break }
         }
-        client.chores.finished()
+        client.cleanups.finished()
     }
 
     /// Whether the work is done, or can never be done: then the session's end does it.
@@ -56,7 +56,7 @@ extension ZooKeeperClient {
 }
 
 /// How much a session's ``Cleaner`` has to do.
-package final class Chores: Sendable {
+package final class CleanupCounter: Sendable {
     private struct State {
         var running = 0
         var idle: OneShot<Void>?

@@ -95,7 +95,7 @@ struct RecipeCase {
             "revisions": journals.reduce(0) { $0 + $1.journal.publications.count { $0.zxid != nil } },
             "revisions seen": journals.reduce(0) { $0 + $1.journal.sightings.count },
             "snapshots": journals.reduce(0) { $0 + $1.journal.snapshots.count },
-            "nodes copied": journals.reduce(0) { $0 + $1.journal.tellings.count },
+            "nodes copied": journals.reduce(0) { $0 + $1.journal.cacheEvents.count },
             "assignments": history.writes.count { RecipeHistory.name(of: $0.path) == "assignment" },
             "commands given": journals.reduce(0) { $0 + $1.journal.commands.count },
             "items put": journals.reduce(0) { $0 + $1.journal.puts.count(where: \.isPut) },

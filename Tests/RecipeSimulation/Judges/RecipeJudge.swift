@@ -18,7 +18,7 @@ extension RecipeClient {
             HoldWindows.self, LockDelays.self, Leases.self, GuardedWrites.self, FencedUses.self, LowestNumber.self,
             CountedOnce.self, Followers.self, QueueOnce.self, QueueBounds.self, Gatherings.self, Openings.self,
             NoHerd.self,
-            Revisions.self, Versions.self, Mirrors.self, Commands.self, Registrations.self, Assignments.self,
+            Revisions.self, Versions.self, Caches.self, Commands.self, Registrations.self, Assignments.self,
             DueTimes.self, AllOrNobody.self, QueueRanks.self, Breakages.self, Silences.self, BoardReports.self,
             DoneOnce.self, NoLitter.self,
         ]

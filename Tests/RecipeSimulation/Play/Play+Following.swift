@@ -24,7 +24,7 @@ extension Play {
                 let cache = SubtreeCache(sessions, at: place.path)
                 defer { withExtendedLifetime(cache) {} }
                 for try await change in cache.changes {
-                    program.journal.tellings.append(
+                    program.journal.cacheEvents.append(
                         .init(
                             path: place.path, session: program.journal.follower, change: change,
                             seenAt: program.lastAnswer))

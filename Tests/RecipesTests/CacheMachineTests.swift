@@ -6,9 +6,9 @@ import Testing
 
 /// What caches decide, as conversations.
 @Suite("Caches, the machine")
-struct MirrorMachineTests {
-    typealias Machine = MirrorMachine
-    typealias Look = MirrorMachine.Look
+struct CacheMachineTests {
+    typealias Machine = CacheMachine
+    typealias Look = CacheMachine.Look
 
     static func data(_ text: String, zxid: Int64, czxid: Int64 = 1) -> NodeData {
         var stat = Stat.fresh
@@ -202,8 +202,8 @@ struct MirrorMachineTests {
 /// What a slow reader is told.
 @Suite("Caches, changes that wait")
 struct ChangeBufferTests {
-    static let one = MirrorMachineTests.cached("/a", "1", zxid: 1)
-    static let two = MirrorMachineTests.cached("/a", "2", zxid: 2)
+    static let one = CacheMachineTests.cached("/a", "1", zxid: 1)
+    static let two = CacheMachineTests.cached("/a", "2", zxid: 2)
 
     @Test(
         "Two changes of a node that were not taken become the one step between their ends",
@@ -231,12 +231,12 @@ struct ChangeBufferTests {
         var buffer = ChangeBuffer()
         for round in 0..<1_000 {
             for name in ["/b", "/a", "/c"] {
-                let node = MirrorMachineTests.cached(name, "\(round)", zxid: Int64(round))
+                let node = CacheMachineTests.cached(name, "\(round)", zxid: Int64(round))
                 buffer.add(round.isMultiple(of: 2) ? .added(node) : .removed(node))
             }
             #expect(buffer.count <= 3)
         }
-        for name in ["/b", "/a", "/c"] { buffer.add(.added(MirrorMachineTests.cached(name, "", zxid: 0))) }
+        for name in ["/b", "/a", "/c"] { buffer.add(.added(CacheMachineTests.cached(name, "", zxid: 0))) }
         var names: [String] = []
         while case .added(let node)? = buffer.take() { names.append(node.path) }
         #expect(names == ["/b", "/a", "/c"])

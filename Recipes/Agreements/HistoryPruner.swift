@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// Removes changes if nobody depends on their decisions any more: the oldest beyond the history, and what operators name.
-struct Forgetting: Sendable {
+struct HistoryPruner: Sendable {
     let nodes: AgreementNodes
     let client: ZooKeeperClient
 

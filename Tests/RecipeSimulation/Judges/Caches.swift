@@ -5,7 +5,7 @@ import Recipes
 ///
 /// A client that has come to an end looks once more at the newest state; its copy must be how the tree was then or later.
 /// Source: documentation of `SubtreeCache`.
-struct Mirrors: RecipeJudge {
+struct Caches: RecipeJudge {
     static let name = "caches: a copy shows nodes as they were, and in the end as they are"
 
     private struct Version: Hashable {
@@ -21,10 +21,10 @@ struct Mirrors: RecipeJudge {
             let lives = run.history.lives.filter { $0.path == place.path || $0.path.hasPrefix(place.path + "/") }
             for (journal, isAlive) in run.journals {
                 var (copy, session) = ([String: CachedNode](), SessionID.none)
-                for telling in journal.tellings where telling.path == place.path {
+                for cacheEvent in journal.cacheEvents where cacheEvent.path == place.path {
                     // Each session begins with an empty one.
-                    if telling.session != session { (copy, session) = ([:], telling.session) }
-                    if let finding = enter(telling, into: &copy, values, run) { return finding }
+                    if cacheEvent.session != session { (copy, session) = ([:], cacheEvent.session) }
+                    if let finding = enter(cacheEvent, into: &copy, values, run) { return finding }
                 }
                 guard isAlive, let look = journal.lastLook else { continue }
                 if session != journal.follower { copy = [:] }
@@ -38,14 +38,16 @@ struct Mirrors: RecipeJudge {
     }
 
     private static func enter(
-        _ telling: RecipeJournal.Telling, into copy: inout [String: CachedNode], _ values: [Version: [UInt8]],
+        _ cacheEvent: RecipeJournal.CacheEvent, into copy: inout [String: CachedNode], _ values: [Version: [UInt8]],
         _ run: RecipeCase
     ) -> String? {
-        switch telling.change {
+        switch cacheEvent.change {
         case .added(let node), .changed(let node):
-            if case .added = telling.change, copy[node.path] != nil { return "\(node.path) came twice" }
-            if case .changed = telling.change, copy[node.path] == nil { return "\(node.path) changed before it came" }
-            guard node.stat.mzxid <= telling.seenAt, node.stat.mzxid > copy[node.path]?.stat.mzxid ?? .zero else {
+            if case .added = cacheEvent.change, copy[node.path] != nil { return "\(node.path) came twice" }
+            if case .changed = cacheEvent.change, copy[node.path] == nil {
+                return "\(node.path) changed before it came"
+            }
+            guard node.stat.mzxid <= cacheEvent.seenAt, node.stat.mzxid > copy[node.path]?.stat.mzxid ?? .zero else {
                 return "\(node.path) went from \(copy[node.path]?.stat.mzxid ?? .zero) to \(node.stat.mzxid)"
             }
             guard values[Version(path: node.path, mzxid: node.stat.mzxid)] == node.bytes,
@@ -55,7 +57,7 @@ struct Mirrors: RecipeJudge {
         case .removed(let node):
             guard let known = copy.removeValue(forKey: node.path) else { return "\(node.path) went before it came" }
             guard let end = run.history.life(of: known.path, created: known.stat.czxid)?.deleted,
-                end <= telling.seenAt
+                end <= cacheEvent.seenAt
             else { return "\(node.path) was said to have gone, and had not" }
         case .status: break
         }

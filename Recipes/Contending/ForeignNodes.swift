@@ -7,7 +7,7 @@ import RecipeLayouts
 ///
 /// Whatever ends in a number contends, so that other libraries are respected. Names of the usual forms are believed; the
 /// others are looked at once: who contends goes with a session.
-package struct Strangers: Hashable, Sendable {
+package struct ForeignNodes: Hashable, Sendable {
     /// What stays, and does not contend.
     package private(set) var known: Set<NodeName> = []
     /// What contends under an unusual name.

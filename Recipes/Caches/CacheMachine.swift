@@ -12,7 +12,7 @@ import ConclaveCore
 ///   ▲                                                               │
 ///   └─────────────────────────── disconnected: stale ◀──────────────┘
 /// ```
-package struct MirrorMachine: Sendable {
+package struct CacheMachine: Sendable {
     /// What is copied.
     package enum Scope: Hashable, Sendable {
         /// The node itself.

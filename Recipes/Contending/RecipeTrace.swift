@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// What the client's instruments hear of an attempt to hold something, and of the hold that comes out of it.
-struct Telling: Sendable {
+struct RecipeTrace: Sendable {
     let recipe: String
     let path: String
     /// When the attempt began.
@@ -16,7 +16,7 @@ struct Telling: Sendable {
         start = client.runtime.now
     }
 
-    func tell(
+    func record(
         _ kind: RecipeEvent.Kind, since moment: Instant? = nil, token: FencingToken? = nil, reason: String? = nil,
         to client: ZooKeeperClient
     ) {

@@ -17,14 +17,14 @@ struct QuorumMachineTests {
 
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
-    private func line(_ id: Int) -> String { "serving clients on 127.0.0.1:\(2180 + id)" }
+    private func ready(_ id: Int) -> ServerReport { .ready(address: "127.0.0.1:\(2180 + id)") }
 
     /// A quorum whose servers all serve, as processes 101 and on.
     private func running(_ servers: Int = 3, _ observers: Int = 0, restarts: Bool = false) -> QuorumMachine {
         var machine = QuorumMachine(plan(servers, observers), restarts: restarts)
         for id in 1...servers + observers { machine.started(id, process: Int32(100 + id), now: at(0)) }
-        machine.wrote(servers, "2026-11-21 10:17:04.802 info: leads epoch 12")
-        for id in 1...servers + observers { machine.wrote(id, line(id)) }
+        machine.reported(servers, .event(ServerEvent(.info, "", .leading)))
+        for id in 1...servers + observers { machine.reported(id, ready(id)) }
         _ = machine.takeActions()
         return machine
     }
@@ -32,21 +32,30 @@ struct QuorumMachineTests {
     private let killed = ExitStatus.signalled(.kill)
     private let ended = ExitStatus.exited(code: 0)
 
+    @Test("A report survives its line, and other output is no report", arguments: ["", " a  b ", "x\n@ready y"])
+    func lines(message: String) {
+        for report in [ready(1), .event(ServerEvent(.warning, message, .healing))] {
+            #expect(ServerReport(line: report.line) == report && !report.line.contains("\n"))
+            #expect(ServerReport(line: "info: " + report.line) == nil)
+        }
+        #expect(ServerReport(line: "@event leading loud " + message) == nil)
+    }
+
     // MARK: Starting
 
     @Test("Damage is shown, and a start that cannot heal fails with the server's advice")
     func damage() {
-        let call = "2026-11-21 10:17:34.802 error: cannot get its data: run this"
+        let call = ServerReport.event(ServerEvent(.error, "cannot get its data: run this", .cannotHeal))
         var machine = QuorumMachine(plan(2), restarts: false)
         for id in 1...2 { machine.started(id, process: Int32(100 + id), now: at(0)) }
-        machine.wrote(2, "2026-11-21 10:17:04.802 warning: has found damage: log.1")
+        machine.reported(2, .event(ServerEvent(.warning, "has found damage: log.1", .healing)))
         #expect(machine.takeActions().last == .warn("server 2 has found damage: log.1"))
-        machine.wrote(2, call)
+        machine.reported(2, call)
         for id in 1...2 { machine.ended(id, ended, lastLines: [], now: at(1)) }
         #expect(machine.takeActions().last == .finish(failure: "server 2 cannot get its data: run this"))
 
         machine = running()
-        machine.wrote(1, call)
+        machine.reported(1, call)
         #expect(machine.takeActions() == [.warn("server 1 cannot get its data: run this")])
     }
 
@@ -56,23 +65,24 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.start(1), .start(2), .start(3)])
         for id in 1...3 { machine.started(id, process: Int32(100 + id), now: at(0)) }
         #expect(machine.progress == "0 of 3 servers serve")
-        machine.wrote(2, "2026-11-21 10:17:04.802 info: leads epoch 1")
-        machine.wrote(2, line(2))
-        machine.wrote(1, "2026-11-21 10:17:04.802 info: follows server 2 in epoch 1")
+        machine.reported(2, .event(ServerEvent(.info, "", .leading)))
+        machine.reported(2, ready(2))
+        machine.reported(1, .event(ServerEvent(.info, "server 2 leads epoch 1", .following)))
+        machine.reported(1, .event(ServerEvent(.info, "has no data", .healing)))
         #expect(
             machine.takeActions() == [
                 .tell("server 2 leads"), .tell("server 2 serves on 127.0.0.1:2182 (process 102)"),
             ])
         #expect(machine.progress == "1 of 3 servers serve" && machine.leader == 2)
-        machine.wrote(3, line(3))
-        machine.wrote(1, line(1))
+        machine.reported(3, ready(3))
+        machine.reported(1, ready(1))
         #expect(
             machine.takeActions() == [
                 .tell("server 3, an observer, serves on 127.0.0.1:2183 (process 103)"),
                 .tell("server 1 serves on 127.0.0.1:2181 (process 101)"), .announce,
             ])
         #expect(machine.progress == nil && machine.phase == .running)
-        machine.wrote(1, line(1))
+        machine.reported(1, ready(1))
         #expect(!machine.takeActions().contains(.announce))
     }
 
@@ -81,7 +91,7 @@ struct QuorumMachineTests {
         var machine = QuorumMachine(plan(2), restarts: true)
         _ = machine.takeActions()
         for id in 1...2 { machine.started(id, process: Int32(100 + id), now: at(0)) }
-        machine.wrote(1, line(1))
+        machine.reported(1, ready(1))
         _ = machine.takeActions()
         machine.ended(2, .exited(code: 1), lastLines: ["conclave server: no"], now: at(5))
         #expect(
@@ -170,7 +180,7 @@ struct QuorumMachineTests {
                 .signal(1, .terminate), .signal(2, .terminate), .limitGrace(stage: 2, milliseconds: 10_000),
             ])
         machine.ended(1, ended, lastLines: [], now: at(1))
-        machine.wrote(2, line(2))
+        machine.reported(2, ready(2))
         #expect(machine.takeActions() == [])
         machine.ended(2, ended, lastLines: [], now: at(1))
         #expect(

@@ -57,6 +57,22 @@ struct QuorumToolTests {
         #expect(second.status == 0, "\(second)")
     }
 
+    @Test("The event of a server that finds corruption is shown, and its log has no reports")
+    func corruption() async throws {
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        _ = try await withQuorum("--data-dir", directory) { _, _, _ in }
+        let files = directory + "/1/version-2/"
+        for name in try FileManager.default.contentsOfDirectory(atPath: files) where name.hasPrefix("snapshot.") {
+            try String(repeating: "corrupt", count: 100).write(toFile: files + name, atomically: true, encoding: .utf8)
+        }
+        let result = try await withQuorum("--data-dir", directory) { _, _, _ in }
+        let log = try String(contentsOfFile: directory + "/1/server.log", encoding: .utf8)
+        let warnings = log.matches(of: /warning: (.*)/).map(\.output.1)
+        #expect(warnings.contains { result.errors.contains("server 1 \($0)\n") }, "\(result) \(log)")
+        #expect(!log.contains("\n@"))
+    }
+
     @Test("A killed leader is replaced and comes back with --restart; its clients keep their sessions")
     func restarts() async throws {
         let result = try await withQuorum("--restart", "--observers", "1") { servers, errors, _ in

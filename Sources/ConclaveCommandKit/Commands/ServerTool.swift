@@ -47,7 +47,11 @@ package enum ServerTool: ToolCommand {
             throw UsageError("the file has only a secureClientPort; give it a clientPort to serve without TLS too")
         }
         let sink = ConsoleEventSink(console: context.console, level: arguments.has(verbose) ? .debug : .info)
-        configuration.onEvent = { sink.record($0) }
+        let supervisor = context.environment[ServerReport.variable] == nil ? nil : context.console
+        configuration.onEvent = { event in
+            sink.record(event)
+            if event.kind != .other { supervisor?.errorLine(ServerReport.event(event).line) }
+        }
         let server = try await ZooKeeperServer.start(configuration)
         if arguments.has(adminPort), server.adminPort == nil {
             await server.stop()
@@ -58,6 +62,7 @@ package enum ServerTool: ToolCommand {
             guard server.isServing else { return }
             context.console.report("serving clients on \(server.listeningAddress)")
             if let address = server.secureAddress { context.console.report("serving clients with TLS on \(address)") }
+            supervisor?.errorLine(ServerReport.ready(address: "\(server.listeningAddress)").line)
         }
         defer { announcement.cancel() }
         // A server is meant to be stopped by a signal: that is its regular end, and no failure.

@@ -91,23 +91,26 @@ package struct QuorumMachine: Sendable {
         fail("server \(id): \(reason)")
     }
 
-    /// A server has written a line.
-    package mutating func wrote(_ id: Int, _ line: String) {
+    /// A server has sent a report.
+    package mutating func reported(_ id: Int, _ report: ServerReport) {
         guard let index = index(of: id), servers[index].process != nil, phase != .stopping else { return }
-        if let address = line.rest(after: "serving clients on ") {
+        switch report {
+        case .ready(let address):
             servers[index].serves = true
             tell(
                 "server \(id)\(role(of: servers[index])) serves on \(address) (process \(servers[index].process ?? 0))")
             guard phase == .starting, servers.allSatisfy(\.serves) else { return }
             phase = .running
             actions.append(.announce)
-        } else if line.endsInNumber(after: "leads epoch ") {
+        case .event(let event) where event.kind == .leading:
             leader = id
             tell("server \(id) leads")
-        } else if let text = line.message(beginning: "has found damage") {
-            warn("server \(id) \(text)")
-        } else if let text = line.message(beginning: "cannot get its data") {
-            if phase == .starting { fail("server \(id) \(text)") } else { warn("server \(id) \(text)") }
+        case .event(let event) where event.kind == .cannotHeal && phase == .starting:
+            fail("server \(id) \(event.message)")
+        // A new server heals too, which is no news.
+        case .event(let event) where [.healing, .cannotHeal].contains(event.kind) && event.level >= .warning:
+            warn("server \(id) \(event.message)")
+        case .event: break
         }
     }
 
@@ -233,21 +236,5 @@ package struct QuorumMachine: Sendable {
         case .exited(let code): "ended with status \(code)"
         case .signalled(let signal): "was ended by \(signal)"
         }
-    }
-}
-
-extension String {
-    /// What stands behind a word at the beginning.
-    fileprivate func rest(after word: String) -> Substring? { hasPrefix(word) ? dropFirst(word.count) : nil }
-
-    /// What stands behind date, time and level in a line of a server's log, if it begins so.
-    fileprivate func message(beginning words: String) -> Substring? {
-        split(separator: " ", maxSplits: 3).dropFirst(3).first { $0.hasPrefix(words) }
-    }
-
-    /// Whether it ends with a word and a number.
-    fileprivate func endsInNumber(after word: String) -> Bool {
-        let number = reversed().prefix { $0.isASCII && $0.isNumber }
-        return !number.isEmpty && dropLast(number.count).hasSuffix(word)
     }
 }

@@ -5,6 +5,7 @@ import ConclaveSystem
 struct QuorumRunner: Sendable {
     private enum Event: Sendable {
         case wrote(Int, String)
+        case reported(Int, ServerReport)
         case ended(Int, ExitStatus, lastLines: [String])
         case delayPassed(Int)
         case graceOver(Int)
@@ -83,7 +84,7 @@ struct QuorumRunner: Sendable {
                 erase()
                 context.console.errorLine(context.console.errorStyle.dim("[\(id)] ") + line)
             }
-            machine.wrote(id, line)
+        case .reported(let id, let report): machine.reported(id, report)
         case .ended(let id, let status, let lastLines):
             processes[id] = nil
             // They have been shown already.
@@ -119,6 +120,8 @@ struct QuorumRunner: Sendable {
                 [program, "server", member.configurationPath], guardian: context.executable, logPath: member.logPath
             ) { line in
                 post.yield(.wrote(id, line))
+            } onReport: { report in
+                post.yield(.reported(id, report))
             }
             processes[id] = process
             machine.started(id, process: process.id, now: SystemClock.now())

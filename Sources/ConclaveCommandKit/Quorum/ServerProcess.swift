@@ -25,9 +25,10 @@ final class ServerProcess: Sendable {
     /// - Parameters:
     ///   - words: the program and its arguments.
     ///   - guardian: the path of this tool; `nil` starts the program without its help.
-    ///   - logPath: the file that the output is appended to.
+    ///   - logPath: the file that the output is appended to, without the reports.
     init(
-        _ words: [String], guardian: String?, logPath: String, onLine: @escaping @Sendable (String) -> Void
+        _ words: [String], guardian: String?, logPath: String, onLine: @escaping @Sendable (String) -> Void,
+        onReport: @escaping @Sendable (ServerReport) -> Void
     ) throws(SystemError) {
         let log = try Self.openLog(logPath)
         let lastLines = KeptLines(limit: Self.lastLineCount)
@@ -41,7 +42,8 @@ final class ServerProcess: Sendable {
             // Neither side is prepared for "not now".
             try pipe.read.setNonBlocking(false)
             try pipe.write.setNonBlocking(false)
-            child = try ChildProcess(launched, ownGroup: true, output: pipe.write)
+            child = try ChildProcess(
+                launched, environment: [ServerReport.variable: "1"], ownGroup: true, output: pipe.write)
         } catch {
             for file in [pipe.read, pipe.write, log] { file.close() }
             throw error
@@ -52,10 +54,14 @@ final class ServerProcess: Sendable {
         id = child.processID
         do throws(SystemError) {
             _ = try ThreadHandle(name: "server output") {
-                Self.read(pipe.read, into: log) { line in
+                Self.read(pipe.read) { line in
+                    if let report = ServerReport(line: line) { return onReport(report) }
+                    // A full disk is no reason to stop listening.
+                    try? log.writeAll(ByteText.bytes(line + "\n"))
                     lastLines.add(line)
                     onLine(line)
                 }
+                log.close()
                 isDrained.fire(())
             }
         } catch {
@@ -84,16 +90,11 @@ final class ServerProcess: Sendable {
         return FileDescriptor(rawValue: number)
     }
 
-    private static func read(_ pipe: FileDescriptor, into log: FileDescriptor, _ take: (String) -> Void) {
-        defer {
-            pipe.close()
-            log.close()
-        }
+    private static func read(_ pipe: FileDescriptor, _ take: (String) -> Void) {
+        defer { pipe.close() }
         var splitter = LineSplitter()
         var buffer = [UInt8](repeating: 0, count: 16 << 10)
         while case .bytes(let count) = buffer.withUnsafeMutableBytes({ pipe.read(into: $0) }), count > 0 {
-            // A full disk is no reason to stop listening.
-            try? log.writeAll(buffer[..<count])
             for line in splitter.take(Array(buffer[..<count])) { take(line) }
         }
         for line in splitter.take(nil) { take(line) }

@@ -1,0 +1,40 @@
+import ConclaveCore
+
+/// What a server process tells the `conclave quorum` that started it.
+///
+/// Reports share the pipe of the server's output, so all of them arrive before its end. Each is one line. No line of the log
+/// begins with `@`.
+///
+/// ```
+/// @ready ADDRESS
+/// @event KIND LEVEL MESSAGE
+/// ```
+package enum ServerReport: Equatable, Sendable {
+    /// The server serves clients for the first time.
+    case ready(address: String)
+    case event(ServerEvent)
+
+    /// A server writes reports if its environment has this variable.
+    static let variable = "_CONCLAVE_REPORTS"
+
+    /// `nil` for any other output.
+    package init?(line: String) {
+        let words = line.unicodeScalars.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
+            .map { String($0) }
+        if words.count == 2, words[0] == "@ready" {
+            self = .ready(address: words[1])
+        } else if words.count == 4, words[0] == "@event", let level = EventLevel(rawValue: words[2]) {
+            self = .event(ServerEvent(level, words[3], ServerEvent.Kind(rawValue: words[1])))
+        } else {
+            return nil
+        }
+    }
+
+    /// Without the newline.
+    package var line: String {
+        switch self {
+        case .ready(let address): "@ready \(address)"
+        case .event(let event): "@event \(event.kind.rawValue) \(event.level.rawValue) \(event.message)"
+        }
+    }
+}

@@ -26,31 +26,17 @@ public func withSessions<R>(
     connectedTo servers: String, options: ZooKeeperClient.Options = .init(), restarts: RestartPolicy = .init(),
     _ body: (ZooKeeperClient) async throws -> R
 ) async throws -> R {
-    var options = options
     var failures = 0
-    while true {
-        let client: ZooKeeperClient
-        do {
-            client = try await ZooKeeperClient.connect(to: servers, options: options)
-        } catch {
-            try Task.checkCancellation()
-            failures += 1
-            guard error.code == .unreachable, let pause = restarts.pause(after: failures) else { throw error }
-            try await Task.sleep(for: pause, clock: .continuous)
-            continue
-        }
+    return try await SessionLoop.own(servers: servers, options).run { client -> R? in
         failures = 0
-        // Only the first one can go on with what was before.
-        options.resume = nil
-        do {
-            let result = try await body(client)
-            await client.close()
-            return result
-        } catch {
-            let isLost = client.state == .expired || client.lacksConnection
-            await client.close()
-            try Task.checkCancellation()
-            guard isLost else { throw error }
-        }
+        return .some(try await body(client))
+    } backoff: { failure in
+        try Task.checkCancellation()
+        if failure.stage == .disconnected { return .zero }
+        failures += 1
+        guard failure.stage == .connecting, (failure.error as? ZooKeeperError)?.code == .unreachable,
+            let pause = restarts.pause(after: failures)
+        else { throw failure.error }
+        return pause
     }
 }

@@ -21,14 +21,7 @@ public struct Singleton: Sendable {
     private let identity: String
     private let restarts: RestartPolicy
     private let acl: [ACL]
-    private let sessions: Sessions
-
-    private enum Sessions: Sendable {
-        /// Each is made for its candidacy, and closed after it.
-        case own(@Sendable () async throws(ZooKeeperError) -> ZooKeeperClient)
-        /// They are somebody else's.
-        case given(any SessionSource)
-    }
+    private let sessions: SessionLoop
 
     /// A service at a path, over sessions with these servers.
     ///
@@ -47,9 +40,7 @@ public struct Singleton: Sendable {
         self.identity = identity
         self.restarts = restarts
         self.acl = acl
-        sessions = .own { () async throws(ZooKeeperError) in
-            try await ZooKeeperClient.connect(to: servers, options: options)
-        }
+        sessions = .own(servers: servers, options)
     }
 
     /// A service at a path, over the sessions of an `EnsembleClient`; with a `ZooKeeperClient` it ends with its one session.
@@ -81,22 +72,15 @@ public struct Singleton: Sendable {
     ///   have failed; `CancellationError` when the task was cancelled.
     public func run(_ service: (LeadershipTerm) async throws -> Void) async throws {
         var failures = 0
-        let runtime: any ClientRuntime =
-            if case .given(let source) = sessions { source.runtime } else { try SystemRuntime() }
-        while true {
-            let start = runtime.now
-            do {
-                if try await runOnce(service) { return }
-                failures = 0
-            } catch {
-                try Task.checkCancellation()
-                // Without another session there is nothing to try again with.
-                if case .given(let source) = sessions, source.session.state.isOver { throw error }
-                if runtime.now.duration(since: start) > restarts.longestPause { failures = 0 }
-                failures += 1
-                guard let pause = restarts.pause(after: failures) else { throw error }
-                try await runtime.sleep(for: pause)
-            }
+        try await sessions.run { client -> Void? in
+            try await lead(client, service) ? () : nil
+        } backoff: { failure in
+            try Task.checkCancellation()
+            // Without another session there is nothing to try again with.
+            if case .given(let source) = sessions, source.session.state.isOver { throw failure.error }
+            failures = failure.isRepeated && failure.duration <= restarts.longestPause ? failures + 1 : 1
+            guard let pause = restarts.pause(after: failures) else { throw failure.error }
+            return pause
         }
     }
 
@@ -115,27 +99,7 @@ public struct Singleton: Sendable {
         }
     }
 
-    /// One session: `true` when the service has returned, `false` when the session or the term was lost.
-    private func runOnce(_ service: (LeadershipTerm) async throws -> Void) async throws -> Bool {
-        let client: ZooKeeperClient
-        switch sessions {
-        case .own(let connect): client = try await connect()
-        case .given(let source):
-            client = source.session
-            let isDone = try await lead(client, service)
-            if !isDone { _ = try source.successor(ofEnded: client) }
-            return isDone
-        }
-        do {
-            let isDone = try await lead(client, service)
-            await client.close()
-            return isDone
-        } catch {
-            await client.close()
-            throw error
-        }
-    }
-
+    /// One session: `true` when the service has returned, `false` when the session is over.
     private func lead(
         _ client: ZooKeeperClient, _ service: (LeadershipTerm) async throws -> Void
     ) async throws -> Bool {

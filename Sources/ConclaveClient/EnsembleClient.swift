@@ -108,17 +108,21 @@ public final class EnsembleClient: SessionSource {
     /// - Throws: why no session can be had, if that stays so: `authenticationFailed`. An ensemble that cannot be reached is
     ///   looked for until it can.
     public func run() async throws(ZooKeeperError) {
-        while true {
-            let session = session
+        var failure: ZooKeeperError?
+        // The loop throws only if the task is cancelled or the client is closed between two sessions.
+        try? await SessionLoop.given(self).run { session -> Void? in
             // Ends with the session, or when the task is cancelled.
             for await _ in session.states {}
-            if Task.isCancelled || state.withLock({ $0.isClosed }) { return await close() }
+            if Task.isCancelled || state.withLock({ $0.isClosed }) { return () }
             let error = session.driver.overError(attempted: "connect to \(servers)", path: nil)
-            guard error.code == .sessionExpired || error.code == .unreachable else {
-                await close()
-                throw error
-            }
+            if error.code.isWorthNewSession { return nil }
+            failure = error
+            return ()
+        } backoff: {
+            throw $0.error
         }
+        await close()
+        if let failure { throw failure }
     }
 
     /// The same, and also returns when something else has: for groups of services, which ask theirs to end instead of

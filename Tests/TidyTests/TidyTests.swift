@@ -53,8 +53,6 @@ import Testing
             "Sources/ConclaveClient/Runtime/",
             // The moment as programs see it.
             "Sources/ConclaveClient/Session/ZooKeeperClient+Hold.swift",
-            // It makes sessions of its own.
-            "Recipes/Sessions.swift",
             // Without a client: a file, and what programs choose for themselves.
             "Recipes/Configuration/ConfigurationBackup.swift", "Recipes/Naming/ServiceInstance.swift",
             "Recipes/Naming/ServicePicker.swift",

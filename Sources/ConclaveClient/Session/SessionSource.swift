@@ -22,7 +22,7 @@ extension SessionSource {
     package func successor(
         of lost: ZooKeeperClient, after error: ZooKeeperError, whileUnreachable: Bool = true
     ) throws(ZooKeeperError) -> ZooKeeperClient {
-        guard error.code == .sessionExpired || whileUnreachable && error.code == .unreachable, !Task.isCancelled else {
+        guard error.code.isWorthNewSession, whileUnreachable || error.code != .unreachable, !Task.isCancelled else {
             throw error
         }
         let next = session

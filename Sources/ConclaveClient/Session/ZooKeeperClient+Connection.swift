@@ -34,11 +34,3 @@ extension ZooKeeperClient {
         throw driver.overError(attempted: "wait for a connection", path: path)
     }
 }
-
-extension ZooKeeperError.Code {
-    /// The outcome is unknown, or the connection was the reason: it can be found out once there is a connection again.
-    package var isWorthReconnecting: Bool {
-        self == .connectionLoss || self == .operationTimeout || self == .requestTimeout || self == .sessionMoved
-            || self == .notReadOnly
-    }
-}

@@ -59,7 +59,7 @@ package enum CommandsTool: ToolCommand {
         let path = try arguments.path(at: 1, allowsRoot: true)
         if action == "follow" {
             let counter = Counter()
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 let channel = CommandChannel(client, at: path)
                 try await follow(channel, as: value, counter, limit, arguments, context)
                 return ExitCode.success

@@ -72,7 +72,7 @@ package enum ConfigTool: ToolCommand {
         }
         if action == "watch" {
             var seen = Seen(limit: shown)
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 try await watch(Value(client, at: path), &seen, arguments, context) { revision in
                     try await receiver?.take(revision, on: client)
                 }

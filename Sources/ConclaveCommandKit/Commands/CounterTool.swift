@@ -40,7 +40,7 @@ package enum CounterTool: ToolCommand {
         let limit = try arguments.integer(count, in: 1...Int.max)
         if action == "watch" {
             var shown = 0
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 for try await revision in SharedCounter(client, at: path).updates {
                     context.console.line("\(revision.value)")
                     shown += 1

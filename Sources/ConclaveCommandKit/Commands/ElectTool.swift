@@ -42,7 +42,7 @@ package enum ElectTool: ToolCommand {
                     return LockTool.status(of: try await term(client, path, left, grace, arguments, context))
                 }
             }
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 let result = try await term(client, path, limit, grace, arguments, context)
                 if case .lost = result { return nil }
                 return LockTool.status(of: result)

@@ -65,7 +65,7 @@ package enum MembersTool: ToolCommand {
         var shown = 0
         // After an outage the node of the last session may be there for a while.
         var patience = times.timeout
-        return try await Comeback(arguments, context).run { client in
+        return try await ConnectionOptions.withSessions(arguments, context) { client in
             let group = Group(client, at: path, naming: naming)
             switch action {
             case "watch":

@@ -51,7 +51,7 @@ final class ProgressFeed: Sendable {
     /// Reports with one session after the other.
     private func follow(_ arguments: Arguments, _ context: ToolContext) async throws {
         do {
-            try await Comeback(arguments, context, isPatient: true).run { client in
+            try await ConnectionOptions.withSessions(arguments, context, isPatient: true) { client in
                 try await ProgressBoard(client, at: self.path).withWorker(self.name, total: self.total) { worker in
                     self.attach(worker)
                     defer { self.attach(nil) }

@@ -38,7 +38,7 @@ package enum ProgressTool: ToolCommand {
                 .report(arguments, context)
         case "watch":
             var shown = 0
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 for try await summary in ProgressBoard(client, at: path).summaries {
                     show(summary, arguments, context)
                     shown += 1

@@ -100,7 +100,7 @@ package enum QueueTool: ToolCommand {
         if action == "consume" {
             var progress = ConsumerProgress(left: count)
             // Items that were with a lost session are handed out again, here or elsewhere.
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 try await consume(
                     form.queue(settings(client)), client, arguments.command ?? [], &progress, path, grace, context)
             }

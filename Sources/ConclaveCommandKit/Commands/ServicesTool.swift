@@ -51,7 +51,7 @@ package enum ServicesTool: ToolCommand {
         let patience = try arguments.duration(timeout) ?? .seconds(5)
         if action == "watch" {
             var shown = 0
-            return try await Comeback(arguments, context).run { client in
+            return try await ConnectionOptions.withSessions(arguments, context) { client in
                 let services = Directory(client, at: arguments.text(base) ?? "/services")
                 try await watch(services.directory(of: arguments.positional[1]), &shown, limit, arguments, context)
                 return ExitCode.success
@@ -109,7 +109,7 @@ package enum ServicesTool: ToolCommand {
         _ instance: Instance, _ arguments: Arguments, _ context: ToolContext
     ) async throws -> Int32 {
         var patience = try arguments.duration(timeout)
-        return try await Comeback(arguments, context).run { client in
+        return try await ConnectionOptions.withSessions(arguments, context) { client in
             let timeout = patience
             // What was promised once is kept after every outage, however long it takes.
             patience = nil

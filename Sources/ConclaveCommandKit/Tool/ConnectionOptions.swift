@@ -86,4 +86,31 @@ package enum ConnectionOptions {
         if let limit, limit > .zero { options.connectTimeout = min(options.connectTimeout, limit) }
         return try await withZooKeeperClient(connectedTo: servers(arguments, context), options: options, body)
     }
+
+    /// Runs the body with one session after the other, for commands that promise to go on after any outage.
+    ///
+    /// - Parameters:
+    ///   - isPatient: whether to wait for the first session too. Otherwise a mistyped server ends the command.
+    ///   - body: returns `nil` to be run again. What it throws ends the command, unless it tells of a lost session or hold.
+    static func withSessions<R: Sendable>(
+        _ arguments: Arguments, _ context: ToolContext, isPatient: Bool = false,
+        _ body: (ZooKeeperClient) async throws -> R?
+    ) async throws -> R {
+        var (retries, isAway) = (isPatient, false)
+        let sessions = SessionLoop.own(servers: servers(arguments, context), try options(arguments, context))
+        return try await sessions.run { client -> R? in
+            if isAway { context.console.errorLine("\(Tool.name): connected again") }
+            (retries, isAway) = (true, false)
+            return try await body(client)
+        } backoff: { failure in
+            guard retries, let error = failure.error as? ZooKeeperError,
+                error.code.isOutage || error.code == .closed || error.code == .holdLost
+            else { throw failure.error }
+            try Task.checkCancellation()
+            if !isAway { context.console.errorLine("\(Tool.name): \(error.message); going on when a server is there") }
+            isAway = true
+            // Each attempt tries all servers for some seconds by itself.
+            return .seconds(1)
+        }
+    }
 }

@@ -1,0 +1,65 @@
+import ConclaveClient
+import ConclaveCore
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+@Suite("The loop over sessions", .live, .onServer)
+struct SessionLoopTests {
+    private struct Mishap: Error {}
+
+    @Test("Each run has its own session, which is closed before the backoff hears how the run failed")
+    func ownSessions() async throws {
+        var (clients, failures) = ([ZooKeeperClient](), [SessionLoop.Failure]())
+        let runs = try await SessionLoop.own(servers: LiveServer.servers, .init()).run { client -> Int? in
+            clients.append(client)
+            switch clients.count {
+            case 2:
+                try await Live.expire(client)
+                await Live.poke(client)
+            case 3: return nil
+            case 5: return 5
+            default: break
+            }
+            throw Mishap()
+        } backoff: { failure in
+            #expect(clients.last?.state.isOver == true)
+            failures.append(failure)
+            return .zero
+        }
+        #expect(Set(clients.map(\.sessionID)).count == runs && clients.last?.state == .closed)
+        #expect(failures.map(\.stage) == [.working, .disconnected, .working])
+        #expect(failures.map(\.isRepeated) == [false, true, false])
+    }
+
+    @Test("A result of nil ends withSessions")
+    func optionalResult() async throws {
+        var runs = 0
+        let result: Int? = try await withSessions(connectedTo: LiveServer.servers) { _ -> Int? in
+            runs += 1
+            return runs == 1 ? nil : runs
+        }
+        #expect(result == nil)
+    }
+
+    @Test("A singleton that has resumed a session restarts with a new one")
+    func resumed() async throws {
+        try await Live.run { live in
+            let earlier = try await live.connect()
+            var options = ZooKeeperClient.Options()
+            options.resume = earlier.ticket
+            // As a process that has died: the session stays, and nobody takes it back.
+            earlier.runtime.submit { earlier.driver.loopEnded() }
+            for await _ in earlier.states {}
+            var sessions: [SessionID] = []
+            let restarts = RestartPolicy(attempts: 2, firstPause: .zero)
+            try await Singleton(connectedTo: LiveServer.servers, options: options, at: live.path, restarts: restarts)
+                .run { term in
+                    sessions.append(term.hold.client.sessionID)
+                    if sessions.count == 1 { throw Mishap() }
+                }
+            #expect(sessions.map { $0 == earlier.sessionID } == [true, false])
+        }
+    }
+}

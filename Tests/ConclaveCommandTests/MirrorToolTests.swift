@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
+import Recipes
 import TestLanes
 import Testing
 
@@ -44,7 +45,9 @@ extension SubtreeMirror {
 
     @discardableResult
     fileprivate mutating func settle() async throws -> MirrorStatus? {
-        for _ in 0..<10 { do { return try await round() } catch is Interruption { continue } }
+        for _ in 0..<10 {
+            do { return try await round() } catch let error as Interruption where error.isTransient { continue }
+        }
         return try await round()
     }
 }

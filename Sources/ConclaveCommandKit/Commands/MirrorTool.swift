@@ -1,7 +1,9 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveIdentity
 import ConclaveSession
 import ConclaveSystem
+import Recipes
 import Synchronization
 
 /// `conclave mirror`
@@ -47,8 +49,6 @@ package enum MirrorTool: ToolCommand {
         arguments: 1...101,
         statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "with --once: another mirror is on duty")])
 
-    private static let pause = Duration.milliseconds(100)
-    private static let pauseAfterFailure = Duration.milliseconds(500)
     private static let reportEvery = Duration.seconds(10)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
@@ -77,7 +77,7 @@ package enum MirrorTool: ToolCommand {
         let reading = try optionsOfSource(arguments, context)
         // The client tells what is wrong with a certificate that cannot be read.
         let certificate = reading.tls?.certificateFile.flatMap { try? PrivateFile.read($0, limitBytes: 1 << 20) }
-        settings.fingerprint = MirrorGuard.fingerprint(reading.credentials, certificate: certificate ?? [], into: into)
+        settings.fingerprint = fingerprint(reading.credentials, certificate: certificate ?? [], into: into)
         try await checkAboveChroot(of: servers, into, options)
 
         let source = try EnsembleClient(connectingTo: hosts, options: reading)
@@ -88,6 +88,8 @@ package enum MirrorTool: ToolCommand {
         do {
             try await target.ready()
             if arguments.has(once) { try await copy(&mirror, into, voice) } else { try await follow(&mirror, voice) }
+        } catch let interruption as SubtreeMirror.Interruption {
+            failure = explained(interruption)
         } catch {
             failure = error
         }
@@ -95,6 +97,13 @@ package enum MirrorTool: ToolCommand {
         await source.close()
         if let failure { throw failure }
         return ExitCode.success
+    }
+
+    /// Three bytes that tell one set of credentials from another, and are too few to tell a password from others that fit.
+    private static func fingerprint(_ credentials: [Credential], certificate: [UInt8], into: String) -> [UInt8] {
+        let parts = credentials.map { SHA2.hash256(Array("\($0.scheme):".utf8) + $0.secret) }
+        let sorted = parts.sorted { $0.lexicographicallyPrecedes($1) }.flatMap { $0 }
+        return Array(SHA2.hash256(Array(into.utf8) + sorted + certificate).prefix(3))
     }
 
     /// A chroot hides the mirror in whose copy it may lie.
@@ -112,15 +121,18 @@ package enum MirrorTool: ToolCommand {
     }
 
     private static func copy(_ mirror: inout SubtreeMirror, _ into: String, _ voice: Voice) async throws {
-        do {
-            guard let status = try await mirror.round() else {
-                throw ToolFailure("another mirror is on duty at \(into)", status: ExitCode.notAcquired)
-            }
-            voice.say(status.line(at: SystemClock.wallTime()))
-        } catch let interruption as SubtreeMirror.Interruption {
-            let failure = Tool.failure(interruption.cause)
-            throw ToolFailure("\(interruption.side): \(failure.message)", status: failure.status)
+        guard let status = try await mirror.round() else {
+            throw ToolFailure("another mirror is on duty at \(into)", status: ExitCode.notAcquired)
         }
+        voice.say(status.line(at: SystemClock.wallTime()))
+    }
+
+    private static func explained(_ interruption: SubtreeMirror.Interruption) -> ToolFailure {
+        let failure = Tool.failure(interruption.cause)
+        let hint =
+            interruption.side == .target && interruption.cause.code == .noAuth
+            ? "; only the identity that made a copy may write it (--auth)" : ""
+        return ToolFailure("\(interruption.side): \(failure.message)\(hint)", status: failure.status)
     }
 
     private static func follow(_ mirror: inout SubtreeMirror, _ voice: Voice) async throws {
@@ -132,24 +144,21 @@ package enum MirrorTool: ToolCommand {
             }
         }
         defer { reporting.cancel() }
-        enum Phase: Equatable { case starting, copying, standingBy, interrupted(String) }
+        enum Phase: Equatable { case starting, copying, standingBy, interrupted(SubtreeMirror.Side) }
         var phase = Phase.starting
-        while true {
+        try await mirror.follow { outcome in
             let before = phase
-            do {
-                let status = try await mirror.round()
+            switch outcome {
+            case .success(let status):
                 voice.status.withLock { $0 = status }
                 phase = status == nil ? .standingBy : .copying
                 if phase != before {
                     voice.say(status?.line(at: SystemClock.wallTime()) ?? "stands by: another mirror is on duty")
                 }
-            } catch let interruption as SubtreeMirror.Interruption {
+            case .failure(let interruption):
                 phase = .interrupted(interruption.side)
-                if phase != before {
-                    voice.warn("\(interruption.side): \(Tool.failure(interruption.cause).message); trying on")
-                }
+                if phase != before { voice.warn("\(explained(interruption).message); trying on") }
             }
-            try await Task.sleep(for: phase == .copying ? pause : pauseAfterFailure)
         }
     }
 
@@ -206,5 +215,15 @@ package enum MirrorTool: ToolCommand {
 
         func warn(_ text: String) { console.errorLine("\(Tool.name) mirror: \(text.visible())") }
         func report() { if let status = status.withLock({ $0 }) { say(status.line(at: SystemClock.wallTime())) } }
+    }
+}
+
+extension MirrorStatus {
+    func lag(at now: WallTime) -> Duration? { time.map { .milliseconds(max(0, now.milliseconds - $0)) } }
+
+    func line(at now: WallTime) -> String {
+        guard let through, let lag = lag(at: now) else { return "the first copy is not complete" }
+        return "at most \(DurationText.format(lag)) behind, through \(through.visible()); nodes: \(nodes.grouped)"
+            + (leftOut > 0 ? ", left out: \(leftOut.grouped)" : "")
     }
 }

@@ -70,10 +70,10 @@ struct MirrorSource {
                 for (path, reading) in zip(group, readings) {
                     // Wrong credentials must not empty the copy.
                     if settings.roots.contains(path), let reason = reading.obstacle {
-                        throw ToolFailure("\(path) cannot be mirrored: \(reason)")
+                        throw MirrorRefusal("\(path) cannot be mirrored: \(reason)")
                     }
                     let wasLeftOut = picture.leftOut.contains(path)
-                    next += picture.take(reading, at: path)
+                    next += picture.take(reading, at: path).sorted()
                     if let reason = reading.obstacle, !wasLeftOut, picture.leftOut.contains(path) {
                         warn("\(path) is left out: \(reason)")
                     }

@@ -1,6 +1,11 @@
-import ConclaveClient
 import ConclaveCore
-import ConclaveIdentity
+
+/// Why a mirror does not go on without an operator.
+package struct MirrorRefusal: Error, CustomStringConvertible {
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+}
 
 /// Tells changes of the source from slips of an operator, which must not empty a copy.
 struct MirrorGuard {
@@ -10,13 +15,6 @@ struct MirrorGuard {
 
     init(into: String) { self.into = into }
 
-    /// Three bytes that tell one set of credentials from another, and are too few to tell a password from others that fit.
-    static func fingerprint(_ credentials: [Credential], certificate: [UInt8], into: String) -> [UInt8] {
-        let parts = credentials.map { SHA2.hash256(Array("\($0.scheme):".utf8) + $0.secret) }
-        let sorted = parts.sorted { $0.lexicographicallyPrecedes($1) }.flatMap { $0 }
-        return Array(SHA2.hash256(Array(into.utf8) + sorted + certificate).prefix(3))
-    }
-
     /// Notes that a status was accepted in a session, and which roots the next one will name.
     mutating func note(_ roots: [[MirrorStatus.Root]], in session: SessionID) { seen = (session, roots) }
 
@@ -25,13 +23,13 @@ struct MirrorGuard {
     /// A root may go and come if the source is known to be the same: the session has lasted, or another root is still the same node.
     func checkRoots(
         of status: MirrorStatus, against roots: [MirrorStatus.Root], in session: SessionID, adopts: Bool
-    ) throws(ToolFailure) {
+    ) throws(MirrorRefusal) {
         let isSameSource =
             seen?.session == session && seen?.roots.contains(status.roots) == true
             || roots.contains { $0.created > 0 && status.roots.contains($0) }
         for root in roots where root.isAbsent {
             guard let old = status.roots.first(where: { $0.path == root.path }), old.isAbsent || isSameSource else {
-                throw ToolFailure("\(root.path) cannot be mirrored: there is no such node")
+                throw MirrorRefusal("\(root.path) cannot be mirrored: there is no such node")
             }
         }
         guard !adopts else { return }
@@ -44,15 +42,15 @@ struct MirrorGuard {
     }
 
     /// - Parameter lost: nodes of the copy that the mirror may not read now, with other credentials than before.
-    func checkNothingIsLost(_ lost: [NodePath]) throws(ToolFailure) {
+    func checkNothingIsLost(_ lost: [NodePath]) throws(MirrorRefusal) {
         guard let text = Self.text(lost) else { return }
-        throw ToolFailure(
+        throw MirrorRefusal(
             "\(into) has \(text), which the mirror may not read with these credentials (--from-auth); "
                 + "nothing was changed; --adopt removes what it cannot read")
     }
 
-    func foreign(_ reason: String) -> ToolFailure {
-        ToolFailure("\(into) mirrors something else: \(reason); --adopt replaces the copy")
+    func foreign(_ reason: String) -> MirrorRefusal {
+        MirrorRefusal("\(into) mirrors something else: \(reason); --adopt replaces the copy")
     }
 
     /// The first path, and how many follow; `nil` if there is none.

@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import Recipes
 
 /// A copy, as the one session that may write it knows it. After an error it has to be opened again.
 ///
@@ -13,7 +12,7 @@ import Recipes
 ///
 /// Every transaction names the version of `INTO`, and whoever takes over raises it before it reads the copy. So nothing that an
 /// earlier mirror or an earlier connection has sent can arrive unseen.
-struct MirrorTarget {
+package struct MirrorTarget {
     private(set) var status: MirrorStatus
     private(set) var nodes: [NodePath: MirroredNode] = [:]
     /// Of the credentials with which the copy was read; `nil` if they are not known.
@@ -28,10 +27,10 @@ struct MirrorTarget {
     private var fingerprintPath: String { settings.into + "/fingerprint" }
 
     /// The children of a mirror's node that the mirror writes and deletes.
-    static let ownNames = ["copy", "writer", "fingerprint"]
+    package static let ownNames = ["copy", "writer", "fingerprint"]
 
     /// Refuses a place that another mirror would delete.
-    static func checkIsOutsideOtherMirrors(_ path: NodePath, _ client: ZooKeeperClient) async throws {
+    package static func checkIsOutsideOtherMirrors(_ path: NodePath, _ client: ZooKeeperClient) async throws {
         for step in sequence(first: path, next: \.parent) {
             guard let parent = step.parent, ownNames.contains(where: { parent.appending($0.utf8) == step }) else {
                 continue
@@ -43,7 +42,7 @@ struct MirrorTarget {
                 if error.code == .noNode || error.code == .noAuth { continue }
                 throw error
             }
-            throw ToolFailure("\(path) lies inside the mirror \(parent), which would delete it; choose another path")
+            throw MirrorRefusal("\(path) lies inside the mirror \(parent), which would delete it; choose another path")
         }
     }
 
@@ -65,7 +64,7 @@ struct MirrorTarget {
         }
         let node = try await client.data(at: into)
         guard let status = MirrorStatus(node.bytes) else {
-            throw ToolFailure("\(into) exists and is not a mirror; choose a path that does not exist")
+            throw MirrorRefusal("\(into) exists and is not a mirror; choose a path that does not exist")
         }
         try accept(status)
         if let holder = try await client.exists(writer) {
@@ -118,7 +117,7 @@ struct MirrorTarget {
                 for (path, (node, names)) in zip(group, found) {
                     // No mirror copies a status, so this one is at work here.
                     if !settings.adopts, MirrorStatus(node.data ?? []) != nil {
-                        throw ToolFailure(
+                        throw MirrorRefusal(
                             "\(MirrorPlan.place(path, below: base)) is another mirror inside this copy; move it, "
                                 + "or say --adopt, which deletes it")
                     }

@@ -1,5 +1,4 @@
 import ConclaveCore
-import Recipes
 
 /// What a mirror tells the readers of its copy: JSON in the mirror's own node. Only a node with it is ever written below.
 package struct MirrorStatus: Codable, Equatable, ConfigurationValue {
@@ -38,11 +37,8 @@ package struct MirrorStatus: Codable, Equatable, ConfigurationValue {
         self = status
     }
 
-    func lag(at now: WallTime) -> Duration? { time.map { .milliseconds(max(0, now.milliseconds - $0)) } }
-
-    func line(at now: WallTime) -> String {
-        guard let through, let lag = lag(at: now) else { return "the first copy is not complete" }
-        return "at most \(DurationText.format(lag)) behind, through \(through.visible()); nodes: \(nodes.grouped)"
-            + (leftOut > 0 ? ", left out: \(leftOut.grouped)" : "")
+    /// ``through`` as a zxid.
+    package var throughZxid: Zxid? {
+        through.flatMap { Int64($0.dropFirst("0x".count), radix: 16) }.map { Zxid(rawValue: $0) }
     }
 }

@@ -1,44 +1,22 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveSystem
-
-/// What is mirrored, and within which limits.
-package struct MirrorSettings: Sendable {
-    let into: String
-    /// Sorted; none lies below another.
-    let roots: [NodePath]
-    let access: MirrorAccess
-    package var limitBytes = Limits.mirroredBytes.value
-    /// How often both sides are read wholly: no watch tells of permissions, or of strangers who write the copy.
-    package var compareEvery = Duration.seconds(60)
-    /// Whether a copy of other subtrees, or of another ensemble, may be replaced.
-    package var adopts = false
-    /// Of the credentials for the source.
-    var fingerprint: [UInt8] = []
-
-    package static let nodeBytes = Limits.mirroredNode.value
-
-    package init(into: String, roots: [NodePath], access: MirrorAccess) {
-        self.into = into
-        self.roots = Set(roots).filter {
-            !sequence(first: $0, next: \.parent).dropFirst().contains(where: roots.contains)
-        }.sorted()
-        self.access = access
-    }
-
-    func check(bytes: Int, of side: String) throws(ToolFailure) {
-        if bytes > limitBytes { throw ToolFailure("\(side) has more than \(limitBytes >> 20) MiB; see --max-size") }
-    }
-}
 
 /// Keeps subtrees of one ensemble as a copy in another, round by round.
 package struct SubtreeMirror {
-    /// A round has failed for a reason that may pass.
+    package enum Side: Sendable { case source, target }
+
+    /// A request has failed, and with it the round.
     package struct Interruption: Error {
-        let side: String
-        let cause: ZooKeeperError
+        package let side: Side
+        package let cause: ZooKeeperError
+
+        /// Whether another round may succeed: a link has broken, events have piled up, or somebody else has written the copy.
+        package var isTransient: Bool {
+            cause.code.isOutage || [.throttled, .badVersion, .nodeExists, .noNode, .notEmpty].contains(cause.code)
+        }
     }
 
+    private let runtime: any ClientRuntime
     private let from: any SessionSource
     private let to: any SessionSource
     private var settings: MirrorSettings
@@ -54,31 +32,47 @@ package struct SubtreeMirror {
 
     /// How often the status is written while nothing changes.
     private static let heartbeat = Duration.seconds(1)
-    /// A link has broken, events have piled up, or somebody else has written the copy.
-    private static let passing: Set<ZooKeeperError.Code> = [
-        .connectionLoss, .unreachable, .sessionExpired, .sessionMoved, .operationTimeout, .requestTimeout, .throttled,
-        .badVersion, .nodeExists, .noNode, .notEmpty,
-    ]
+    /// Between two rounds on duty, and after any other round.
+    private static let pause = Duration.milliseconds(100)
+    private static let backoff = Duration.milliseconds(500)
 
     package init(
         from: any SessionSource, to: any SessionSource, _ settings: MirrorSettings,
         warn: @escaping @Sendable (String) -> Void
     ) {
         (self.from, self.to, self.settings, self.warn) = (from, to, settings, warn)
+        runtime = to.runtime
         picture = MirrorPicture(roots: settings.roots)
         safety = MirrorGuard(into: settings.into)
+    }
+
+    /// Runs rounds until the task is cancelled, or one fails for a reason that is not transient.
+    ///
+    /// - Parameter report: gets the outcome of each ``round()`` after which it goes on.
+    package mutating func follow(_ report: (Result<MirrorStatus?, Interruption>) -> Void) async throws {
+        while true {
+            try Task.checkCancellation()
+            var status: MirrorStatus?
+            do {
+                status = try await round()
+                report(.success(status))
+            } catch let interruption as Interruption where interruption.isTransient {
+                report(.failure(interruption))
+            }
+            try await runtime.sleep(for: status == nil ? Self.backoff : Self.pause)
+        }
     }
 
     /// Copies every change that the source had committed when it was called.
     ///
     /// - Returns: what readers are told; `nil` while another mirror is on duty.
-    /// - Throws: ``Interruption``, after which another round may follow; anything else needs a person.
+    /// - Throws: ``Interruption`` or ``MirrorRefusal``.
     package mutating func round() async throws -> MirrorStatus? {
         var written: [NodePath: MirroredNode]?
-        if let due = nextComparison, SystemClock.now() >= due {
+        if let due = nextComparison, runtime.now >= due {
             (written, nextComparison) = (target.take()?.nodes, nil)
         }
-        var side = "source"
+        var side = Side.source
         do {
             // Each is put back only after it has worked.
             var source: MirrorSource
@@ -88,7 +82,7 @@ package struct SubtreeMirror {
                 nextComparison = nil
                 source = try await MirrorSource(from.session, settings)
             }
-            side = "target"
+            side = .target
             guard let status = try await openTarget(for: source) else { return nil }
             safety.note([status.roots], in: source.session)
             if let known = written.take(),
@@ -96,32 +90,28 @@ package struct SubtreeMirror {
             {
                 warn("somebody else has created \(text) in the copy; what the source does not have is deleted")
             }
-            side = "source"
-            let (began, wholly) = (SystemClock.wallTime(), nextComparison == nil)
+            side = .source
+            let (began, wholly) = (runtime.wallTime, nextComparison == nil)
             let (through, isExact) = try await source.refresh(&picture, wholly: wholly, warn: warn)
-            if !settings.adopts, let before = status.through.flatMap(MomentText.zxid), through < before {
+            if !settings.adopts, let before = status.throughZxid, through < before {
                 throw safety.foreign("the copy is at \(before), the source only at \(through)")
             }
             try review(status, source.roots)
             safety.note([status.roots, source.roots], in: source.session)
             self.source = source
-            if wholly { nextComparison = SystemClock.now().advanced(by: settings.compareEvery) }
+            if wholly { nextComparison = runtime.now.advanced(by: settings.compareEvery) }
             var new = MirrorStatus(roots: source.roots)
             (new.through, new.time, new.exact) = ("\(through)", began.milliseconds, isExact)
             (new.nodes, new.leftOut) = (picture.nodes.count, picture.leftOut.count)
-            side = "target"
-            let isDue = wholly || new.roots != status.roots || SystemClock.now() >= nextStatus
+            side = .target
+            let isDue = wholly || new.roots != status.roots || runtime.now >= nextStatus
             var target = self.target.take()
             try await target?.write(picture, new, isDue: isDue)
-            if isDue { nextStatus = SystemClock.now().advanced(by: Self.heartbeat) }
+            if isDue { nextStatus = runtime.now.advanced(by: Self.heartbeat) }
             (self.target, picture.changed, settings.adopts) = (target, [], false)
             return target?.status
         } catch let error as ZooKeeperError {
-            if Self.passing.contains(error.code) { throw Interruption(side: side, cause: error) }
-            let hint =
-                side == "target" && error.code == .noAuth
-                ? "; only the identity that made a copy may write it (--auth)" : ""
-            throw ToolFailure("\(side): \(Tool.failure(error).message)\(hint)")
+            throw Interruption(side: side, cause: error)
         }
     }
 
@@ -138,12 +128,12 @@ package struct SubtreeMirror {
         return opened?.status
     }
 
-    private func accept(_ status: MirrorStatus, _ source: MirrorSource) throws(ToolFailure) {
+    private func accept(_ status: MirrorStatus, _ source: MirrorSource) throws(MirrorRefusal) {
         try safety.checkRoots(of: status, against: source.roots, in: source.session, adopts: settings.adopts)
     }
 
     /// Refuses or announces what the copy is about to lose, other than nodes that the source has deleted below the roots.
-    private func review(_ status: MirrorStatus, _ roots: [MirrorStatus.Root]) throws(ToolFailure) {
+    private func review(_ status: MirrorStatus, _ roots: [MirrorStatus.Root]) throws(MirrorRefusal) {
         guard let target else { return }
         let lost = picture.changed.filter { picture.leftOut.contains($0) && target.nodes[$0] != nil }
         if !settings.adopts, settings.access.hasIdentity, target.fingerprint != settings.fingerprint {

@@ -16,7 +16,7 @@ package struct RecipeClient: SimulatedClient {
         var serviceVariant: UInt64?
 
         package init(
-            families: [RecipeFamily] = RecipeFamily.allCases, planted: RecipeBug? = nil, scenario: Scenario? = nil
+            families: [RecipeFamily] = RecipeFamily.mixed, planted: RecipeBug? = nil, scenario: Scenario? = nil
         ) {
             self.families = families
             self.planted = planted

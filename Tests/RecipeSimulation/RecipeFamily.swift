@@ -23,7 +23,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     case latch
     case configuration
     case configurationSet
-    /// A copy of a tree, in step with it.
+    /// A `SubtreeCache`.
     case mirror
     case commands
     case services
@@ -46,6 +46,11 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     case breakingBarrier
     case breakingDoubleBarrier
     case once
+    /// What `conclave mirror` runs.
+    case subtreeMirror
+
+    /// Those that `simulate --recipes` chooses from. Another member would change the run of every seed.
+    package static let mixed = allCases.filter { $0 != .subtreeMirror }
 
     /// Those that `simulate --services` chooses from.
     package static let ofServices: [RecipeFamily] = [
@@ -62,7 +67,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         case .firstCome, .semaphore, .workerSlots, .counter, .group, .queue, .boundedQueue, .doubleBarrier,
             .countBarrier, .gate, .latch, .configuration, .configurationSet, .mirror, .commands,
             .services, .partition, .schedule, .agreement, .priorityQueue, .delayQueue, .ids, .idBlocks, .semaphoreLimit,
-            .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once:
+            .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once, .subtreeMirror:
             false
         }
     }
@@ -75,7 +80,8 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
             true
         case .counter, .group, .doubleBarrier, .countBarrier, .gate, .latch, .configuration, .configurationSet, .mirror,
             .commands, .services, .partition, .schedule, .agreement, .priorityQueue, .delayQueue, .ids, .idBlocks,
-            .semaphoreLimit, .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once:
+            .semaphoreLimit, .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once,
+            .subtreeMirror:
             false
         }
     }
@@ -114,6 +120,8 @@ extension Scenario {
         var bareOutput: String { "/out/" + name + "-bare" }
         /// What scheduled jobs write with the guard of their run.
         var runOutput: String { "/out/" + name + "-run" }
+        /// The node of a mirror, with its status.
+        var mirrorOutput: String { "/out/" + name + "-mirror" }
 
         /// How long the next one waits after a hold that ended without a release.
         var delay: Duration? { family == .delayedLock ? .milliseconds(250 * limit) : nil }
@@ -171,7 +179,7 @@ extension Scenario {
             case .queue, .boundedQueue, .priorityQueue, .delayQueue: [QueueNodes(items: path).claims]
             // A gate stays closed and a latch open; values and trees stay.
             case .counter, .gate, .latch, .configuration, .configurationSet, .mirror, .commands, .services, .partition,
-                .agreement, .ids, .idBlocks, .semaphoreLimit, .progress:
+                .agreement, .ids, .idBlocks, .semaphoreLimit, .progress, .subtreeMirror:
                 []
             }
         }

@@ -7,7 +7,7 @@ package typealias RecipeSweep = SeedSweep<ReplicaServer, RecipeClient>
 extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
     /// Shorter runs than those of the servers alone: what recipes do wrong they do within seconds.
     package static func recipes(
-        _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.allCases, planted: RecipeBug? = nil,
+        _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.mixed, planted: RecipeBug? = nil,
         safetyMilliseconds: Int64 = 5_000
     ) -> RecipeSweep {
         RecipeSweep(profile, servers: .init(), clients: .init(families: families, planted: planted)) { seed in

@@ -80,7 +80,7 @@ struct Arguments {
                 continue
             }
             if name == "--recipes", rest.first?.hasPrefix("--") ?? true {
-                recipes = RecipeFamily.allCases
+                recipes = RecipeFamily.mixed
                 continue
             }
             if name == "--explore", rest.first?.hasPrefix("--") ?? true {
@@ -106,7 +106,7 @@ struct Arguments {
             default: throw Mistake(message: "\(name) is not known")
             }
         }
-        if isServices, recipes == nil { recipes = RecipeFamily.allCases }
+        if isServices, recipes == nil { recipes = RecipeFamily.mixed }
         if isServices, checksSpecification || triesLimits {
             throw Mistake(message: "--services goes with neither --specification nor --limits")
         }
@@ -143,7 +143,7 @@ struct Arguments {
     }
 
     private static func families(_ text: String) throws(Mistake) -> [RecipeFamily] {
-        if text == "all" { return RecipeFamily.allCases }
+        if text == "all" { return RecipeFamily.mixed }
         var families: [RecipeFamily] = []
         for name in text.split(separator: ",") {
             guard let family = RecipeFamily(rawValue: String(name)) else {
@@ -193,7 +193,7 @@ struct Arguments {
 
     private func clusters(_ profile: FaultProfile, using recipes: [RecipeFamily]) -> RecipeSweep {
         let bug = planted.flatMap(RecipeBug.init(rawValue:))
-        let recipes = isServices && recipes == RecipeFamily.allCases ? RecipeFamily.ofServices : recipes
+        let recipes = isServices && recipes == RecipeFamily.mixed ? RecipeFamily.ofServices : recipes
         // A bug is looked for where it can be made.
         let possible = recipes.filter { bug?.families.contains($0) ?? true }
         let families = possible.isEmpty ? recipes : possible
@@ -259,7 +259,7 @@ struct Arguments {
     }
 
     private static func names(_ families: [RecipeFamily]) -> String {
-        families == RecipeFamily.allCases ? "all" : families.map(\.rawValue).joined(separator: ",")
+        families == RecipeFamily.mixed ? "all" : families.map(\.rawValue).joined(separator: ",")
     }
 
     private static func lines(_ bugs: [RecipeBug]) -> String {

@@ -52,6 +52,9 @@ struct RecipeCase {
     var tallies: [String: Int] {
         var tallies = talliesOfRecipes.merging(talliesOfServices, uniquingKeysWith: +)
         for (journal, _) in journals { tallies.merge(journal.tallies, uniquingKeysWith: +) }
+        for status in scenario.places.flatMap({ MirrorCopies.statuses(of: $0, history) }) {
+            tallies[status.isExact ? "exact copies" : "inexact copies", default: 0] += 1
+        }
         return tallies.filter { $0.value > 0 }
     }
 

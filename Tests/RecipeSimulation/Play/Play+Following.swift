@@ -29,6 +29,7 @@ extension Play {
                             path: place.path, session: program.journal.follower, change: change,
                             seenAt: program.lastAnswer))
                 }
+            case .subtreeMirror: await MirrorWorkload(play: self, place: place).run()
             case .commands: await carryOut(place)
             case .services: await register(place)
             case .partition: await share(place)

@@ -138,6 +138,7 @@ struct Play: Sendable {
         case .partition: await depose(place)
         case .schedule: await operateSchedule(place)
         case .agreement: await propose(place)
+        case .subtreeMirror: await MirrorWorkload(play: self, place: place).change()
         case .once: await OnceWorkload(play: self, place: place).run()
         }
     }

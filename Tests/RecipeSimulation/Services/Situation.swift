@@ -30,7 +30,7 @@ enum Situation: Sendable {
         case .commands: [.aged]
         case .changingLock, .heartbeats, .progress, .delayQueue, .doubleBarrier, .breakingBarrier,
             .breakingDoubleBarrier, .group, .countBarrier, .configurationSet, .mirror, .services,
-            .partition, .schedule, .agreement, .once:
+            .partition, .schedule, .agreement, .once, .subtreeMirror:
             [.alone]
         }
     }

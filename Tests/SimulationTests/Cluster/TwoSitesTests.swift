@@ -94,10 +94,10 @@ import Testing
         #expect(sites.violation == nil)
     }
 
-    @Test("An ensemble of a site's own keeps its locks, and the copy that the other site has written")
+    @Test("An ensemble of a site's own keeps its locks, while the other site cannot reach it")
     func ownEnsemble() {
         var sites = Sites([[], [1, 2, 3]])
-        #expect(sites.create("/copy", at: east) == true)
+        #expect(sites.create("/before", at: east) == true)
         #expect(sites.create("/lock", .ephemeral, at: west) == true)
         let holder = sites.heldSession(at: west)
         #expect(holder != nil)
@@ -106,9 +106,9 @@ import Testing
             sites.pass(milliseconds: 100)
             #expect(sites.heldSession(at: west) == holder)
         }
-        #expect(sites.create("/copy/newer", at: east) == false)
+        #expect(sites.create("/after", at: east) == false)
         #expect(sites.create("/other-lock", .ephemeral, at: west) == true)
-        for path: NodePath in ["/lock", "/copy"] { #expect(sites.read(path, at: west) == true) }
+        for path: NodePath in ["/lock", "/before"] { #expect(sites.read(path, at: west) == true) }
         #expect(sites.violation == nil)
     }
 }

@@ -37,7 +37,7 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     ) {
         sessions = QueueSessions(
             client,
-            QueueCore.Settings(
+            QueueSettings(
                 path: path, ordering: .due, layout: .curator, limit: limit.map { max(1, $0) },
                 deliveryLimit: deliveries.map { max(1, $0) }, identity: identity, acl: acl))
     }
@@ -110,12 +110,12 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     /// Items in the order of their moments, each with the consumer that has it. Two requests and one for each hundred
     /// items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.list(limit: limit) }
+        try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }
 
     /// Shows what ``list(limit:)`` returns one after the other, for queues that are larger than memory.
     package func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
-        try await core.forEach(limit: limit, body)
+        try await core.browser.forEach(limit: limit, body)
     }
 
     /// The queue of items that were handed out as often as allowed, or that are not an `Item`. You can read it and take

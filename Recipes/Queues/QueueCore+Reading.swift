@@ -149,7 +149,7 @@ extension QueueCore {
         let deliveryLimit = claims ? settings.deliveryLimit ?? .max : .max
         var usable: [QueueGot<Item>] = []
         for (place, candidate) in candidates.enumerated() {
-            let contents = Self.contents(of: candidate.data, in: candidate.name)
+            let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
             // Why others are no items is told by whoever reads the dead letters.
             if contents.count == 1, candidate.version < deliveryLimit, let item = try? Item(queueBytes: contents[0]) {
                 usable.append(QueueGot(item: item, candidate: candidate, bytes: contents[0]))

@@ -2,28 +2,6 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// The node in which a client notes its last put or take, in the same transaction.
-///
-/// One is used by one transaction at a time: what it says after a lost answer is then about that one.
-package struct QueueMark: Hashable, Sendable {
-    package let path: String
-    package var exists: Bool
-
-    package init(path: String, exists: Bool = false) {
-        self.path = path
-        self.exists = exists
-    }
-
-    /// Notes an attempt.
-    ///
-    /// - Parameter padding: so many zeros behind it, see ``QueueRoom``.
-    package func write(_ attempt: AttemptID, padding: Int = 0, acl: [ACL]) -> WriteOperation {
-        let data = Array(attempt.text.utf8) + [UInt8](repeating: 0, count: padding)
-        return exists
-            ? .setData(path, data, version: nil) : .create(path, data, mode: .ephemeral, acl: acl)
-    }
-}
-
 /// Why a put or take does not go on with the next session.
 struct UnknownOutcome: Error, CustomStringConvertible {
     var description: String { "a transaction without an answer: whether the servers have done it is not known" }
@@ -113,7 +91,7 @@ extension QueueCore {
         padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
         let id = AttemptID(drawnBy: client)
-        var mark = takeMark()
+        var mark = marks.take()
         // From when it is sent until it is certain that it was not performed.
         var mayBeDone = false
         do throws(ZooKeeperError) {
@@ -128,7 +106,7 @@ extension QueueCore {
                         results = try await perform([note] + operations(), on: taking, isFirst: isFirst)
                     }
                     mark.exists = true
-                    giveBack(mark)
+                    marks.giveBack(mark)
                     return results
                 } catch {
                     // Only the refusal of the transaction itself says that it was not performed.
@@ -143,7 +121,7 @@ extension QueueCore {
                 }
             }
         } catch {
-            if mayBeDone, !error.isSessionOver { undo(id, mark, restoring: taking) } else { giveBack(mark) }
+            if mayBeDone, !error.isSessionOver { undo(id, mark, restoring: taking) } else { marks.giveBack(mark) }
             guard mayBeDone, error.code == .sessionExpired || !error.isOutcomeUnknown && !error.isSessionOver else {
                 throw error
             }

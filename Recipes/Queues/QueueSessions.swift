@@ -7,10 +7,10 @@ import Synchronization
 /// The core of a queue on the present session: marks, claims and the window on the head belong to one.
 final class QueueSessions<Item: QueueItem>: Sendable {
     private let sessions: any SessionSource
-    private let settings: QueueCore<Item>.Settings
+    private let settings: QueueSettings
     private let present: Mutex<QueueCore<Item>>
 
-    init(_ sessions: any SessionSource, _ settings: QueueCore<Item>.Settings) {
+    init(_ sessions: any SessionSource, _ settings: QueueSettings) {
         self.sessions = sessions
         self.settings = settings
         present = Mutex(QueueCore(sessions.session, settings))

@@ -1,0 +1,66 @@
+import ConclaveClient
+import ConclaveCore
+import Synchronization
+
+/// The node in which a client notes its last put or take, in the same transaction.
+///
+/// One is used by one transaction at a time: what it says after a lost answer is then about that one.
+package struct QueueMark: Hashable, Sendable {
+    package let path: String
+    package var exists: Bool
+
+    package init(path: String, exists: Bool = false) {
+        self.path = path
+        self.exists = exists
+    }
+
+    /// Notes an attempt.
+    ///
+    /// - Parameter padding: so many zeros behind it, see ``QueueRoom``.
+    package func write(_ attempt: AttemptID, padding: Int = 0, acl: [ACL]) -> WriteOperation {
+        let data = Array(attempt.text.utf8) + [UInt8](repeating: 0, count: padding)
+        return exists
+            ? .setData(path, data, version: nil) : .create(path, data, mode: .ephemeral, acl: acl)
+    }
+}
+
+/// Keeps used marks for the next puts and takes, up to ``RecipeLimits/marks``, and deletes the others.
+final class QueueMarkPool: Sendable {
+    private let client: ZooKeeperClient
+    private let parent: String
+    private let id: AttemptID
+    private let state = Mutex((free: [QueueMark](), made: 0))
+
+    init(_ client: ZooKeeperClient, below parent: String) {
+        self.client = client
+        self.parent = parent
+        id = AttemptID(drawnBy: client)
+    }
+
+    deinit {
+        // The session may live on for long; its other queues have marks of their own.
+        for mark in state.withLock({ $0.free }) { delete(mark) }
+    }
+
+    func take() -> QueueMark {
+        state.withLock { state in
+            if let mark = state.free.popLast() { return mark }
+            state.made += 1
+            return QueueMark(path: NodePath.text(of: "\(id.text)-\(state.made)", below: parent))
+        }
+    }
+
+    func giveBack(_ mark: QueueMark) {
+        let isKept = state.withLock { state in
+            guard state.free.count < RecipeLimits.marks.value else { return false }
+            state.free.append(mark)
+            return true
+        }
+        if !isKept { delete(mark) }
+    }
+
+    private func delete(_ mark: QueueMark) {
+        guard mark.exists else { return }
+        client.cleaner.start { client throws(ZooKeeperError) in try await client.deleteIfPresent(mark.path) }
+    }
+}

@@ -161,6 +161,9 @@ let package = Package(
             exclude: ["README.md"],
             swiftSettings: pure),
         .target(name: "TestLanes", path: "Tests/TestLanes", swiftSettings: strict),
+        .target(
+            name: "TestFixtures", dependencies: ["ConclaveServer", "ConclaveCommandKit"], path: "Tests/TestFixtures",
+            swiftSettings: strict),
         .testTarget(name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], swiftSettings: strict),
         .testTarget(name: "ConclaveWireTests", dependencies: ["ConclaveCore", "ConclaveWire"], swiftSettings: strict),
         .testTarget(
@@ -198,7 +201,7 @@ let package = Package(
             name: "ConclaveClientTests",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
-                "ConclaveServer", "TestLanes",
+                "ConclaveServer", "TestLanes", "TestFixtures",
             ],
             swiftSettings: strict),
         .testTarget(
@@ -217,7 +220,7 @@ let package = Package(
                 "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveIdentity", "ConclaveConsensus",
                 "ConclaveReplica",
                 "ConclaveSystem", "ConclaveTLS", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
-                "ConclaveCommandKit", "TestLanes", "ConclaveKerberos", "ConclaveTree",
+                "ConclaveCommandKit", "TestLanes", "TestFixtures", "ConclaveKerberos", "ConclaveTree",
             ],
             swiftSettings: strict),
         .testTarget(
@@ -225,7 +228,7 @@ let package = Package(
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "Recipes",
-                "TestLanes",
+                "TestLanes", "TestFixtures",
             ],
             swiftSettings: strict),
         .testTarget(
@@ -245,7 +248,7 @@ let package = Package(
             dependencies: [
                 "ConclaveBackup", "ConclaveAdmin", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "ConclaveCommandKit", "Recipes",
-                "TestLanes",
+                "TestLanes", "TestFixtures",
             ],
             swiftSettings: strict),
         .target(

@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveWire
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCommandKit
 import ConclaveServer
 import ConclaveSystem
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -3,6 +3,7 @@ import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

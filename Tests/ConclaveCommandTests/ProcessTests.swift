@@ -4,6 +4,7 @@ import ConclaveServer
 import ConclaveSystem
 import Foundation
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

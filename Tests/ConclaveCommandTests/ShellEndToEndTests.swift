@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveServer
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -4,6 +4,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -4,6 +4,7 @@ import ConclaveCore
 import ConclaveServer
 import Foundation
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

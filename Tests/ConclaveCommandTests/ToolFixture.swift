@@ -3,6 +3,7 @@ import ConclaveCommandKit
 import ConclaveServer
 import Foundation
 import Synchronization
+import TestFixtures
 
 /// The tool with its outputs in memory.
 struct ToolFixture: Sendable {

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 

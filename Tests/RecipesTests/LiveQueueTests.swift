@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
+import TestFixtures
 import TestLanes
 import Testing
 

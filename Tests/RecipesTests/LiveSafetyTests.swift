@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 

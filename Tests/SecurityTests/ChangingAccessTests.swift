@@ -5,6 +5,7 @@ import ConclaveServer
 import ConclaveSystem
 import ConclaveTLS
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -3,6 +3,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import ConclaveTransport
+import TestFixtures
 import TestLanes
 import Testing
 

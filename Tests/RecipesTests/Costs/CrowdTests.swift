@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

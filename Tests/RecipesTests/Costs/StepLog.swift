@@ -1,4 +1,5 @@
 import ConclaveClient
+import TestFixtures
 import Testing
 
 /// The requests and answers of some calls, in their order; those of the background are not among them.

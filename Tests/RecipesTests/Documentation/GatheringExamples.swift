@@ -1,5 +1,6 @@
 import ConclaveClient
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Foundation
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

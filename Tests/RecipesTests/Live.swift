@@ -1,38 +1,9 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveServer
-import Foundation
 import Synchronization
-import Testing
+import TestFixtures
 
 @testable import Recipes
-
-/// Gives a suite a server: the one named in `CONCLAVE_TEST_SERVERS` (of whatever make), or a bundled one of its own.
-struct LiveServer: SuiteTrait, TestScoping {
-    @TaskLocal static var servers = ""
-
-    @concurrent
-    func provideScope(
-        for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void
-    ) async throws {
-        if let servers = ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] {
-            return try await Self.$servers.withValue(servers) { try await function() }
-        }
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        var configuration = ServerConfiguration.temporary(dataDirectory: directory)
-        // A container that goes away in the middle of a test costs requests where requests are counted.
-        configuration.containerCheckIntervalMilliseconds = 3_600_000
-        let server = try await ZooKeeperServer.start(configuration)
-        let result = await Result { try await Self.$servers.withValue(server.connectString) { try await function() } }
-        await server.stop()
-        try result.get()
-    }
-}
-
-extension Trait where Self == LiveServer {
-    static var onServer: LiveServer { LiveServer() }
-}
 
 extension Result where Success == Void, Failure == any Error {
     fileprivate init(_ body: () async throws -> Void) async {

@@ -21,7 +21,7 @@ public import ConclaveCore
 ///   waits gets one notification and reads once more. With `breaks` the first member lists once for each that comes.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
-    private let sessions: any SessionSource
+    let sessions: any SessionSource
     private let path: String
     private let count: Int?
     private let breaks: Bool
@@ -76,9 +76,6 @@ public struct CountBarrier: Sendable {
             return nil
         }
     }
-
-    /// Returns when nothing is left to clean up, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 
     // MARK: - Passing
 

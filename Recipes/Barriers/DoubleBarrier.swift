@@ -23,7 +23,7 @@ public import ConclaveCore
 ///   when it opens. With `breaks` up to 4 requests more to enter, and for the first member one listing for each that comes.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
-    private let sessions: any SessionSource
+    let sessions: any SessionSource
     private let path: String
     private let count: Int
     private let breaks: Bool
@@ -121,9 +121,6 @@ public struct DoubleBarrier: Sendable {
             try await client.deleteIfPresent(sign)
         }
     }
-
-    /// Returns when nothing is left to clean up, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 
     // MARK: - Entering
 

@@ -215,9 +215,6 @@ public struct CommandChannel: Sendable {
             }
         }
     }
-
-    /// Returns when what goes on in the background has been done, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 }
 
 /// What a client's handler returns for a command.

@@ -98,9 +98,6 @@ public struct ConfigurationSet: Sendable {
         }
     }
 
-    /// Returns when every version removed so far is gone, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
-
     private func name(of number: Int) -> String { VersionName(Int32(truncatingIfNeeded: number)).text }
 
     private func number(of name: String) -> Int? { VersionName(name).map { Int($0.version) } }

@@ -113,7 +113,4 @@ extension Contenders {
             return hold
         }
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 }

@@ -147,7 +147,4 @@ public struct MasterElection: Sendable {
         if let comers { return try await comers.holder() }
         return try await contenders.list(limit: 1).first
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await contenders.waitUntilClean() }
 }

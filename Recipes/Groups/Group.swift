@@ -177,7 +177,4 @@ public struct Group: Sendable {
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: path) })
         return zip(names, nodes).compactMap(GroupMember.named)
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 }

@@ -168,9 +168,6 @@ public struct DistributedLock: Sendable {
         try await Revocation.request(contender.path, with: sessions.session)
     }
 
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
-
     // MARK: - Private
 
     private func acquireNow() async throws(ZooKeeperError) -> LockGrant {
@@ -221,7 +218,7 @@ public struct DistributedLock: Sendable {
         }
     }
 
-    private var sessions: any SessionSource {
+    var sessions: any SessionSource {
         switch form {
         case .fair(let contenders): contenders.sessions
         case .firstCome(let comers): comers.sessions

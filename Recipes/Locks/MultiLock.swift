@@ -38,7 +38,7 @@ public struct MultiLock: Sendable {
     /// The most locks that can be held together.
     public static let memberLimit = RecipeLimits.multiLockMembers.value
 
-    private let sessions: any SessionSource
+    let sessions: any SessionSource
     private let members: [Member]
     private let identity: String
     private let acl: [ACL]
@@ -116,9 +116,6 @@ public struct MultiLock: Sendable {
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 
     private func hold(patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil)
         async throws(ZooKeeperError) -> Hold?

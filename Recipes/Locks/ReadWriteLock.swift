@@ -15,7 +15,7 @@ public import ConclaveCore
 ///   a waiting writer its predecessor: a release wakes one writer, or the readers up to the next writer.
 /// - **Source**: ZooKeeper's recipe for shared locks; Curator's layout.
 public struct ReadWriteLock: Sendable {
-    private let contenders: Contenders
+    let contenders: Contenders
 
     /// A lock at a path, which is created when it is first needed.
     ///
@@ -219,9 +219,6 @@ public struct ReadWriteLock: Sendable {
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
         try await contenders.requestRevocation(of: contender)
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await contenders.waitUntilClean() }
 
     private func acquire(
         _ kind: ContenderKind, isShared: Bool? = nil, timeout: Duration?,

@@ -113,7 +113,4 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     public func directory(of service: String, limits: CacheLimits = CacheLimits()) -> ServiceDirectory<Metadata> {
         ServiceDirectory(sessions, at: NodePath.text(of: service, below: path), limits: limits)
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 }

@@ -37,7 +37,7 @@ public struct WorkerSlots: Sendable {
         public let token: FencingToken
     }
 
-    private let sessions: any SessionSource
+    let sessions: any SessionSource
     private let path: String
     private let count: Int
     private let identity: String
@@ -122,12 +122,6 @@ public struct WorkerSlots: Sendable {
                 token: FencingToken(node.stat.czxid))
         }
         return holders.sorted { $0.number < $1.number }
-    }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async {
-        await sessions.session.cleaner.waitUntilIdle()
-        await queue.waitUntilClean()
     }
 
     // MARK: - Names

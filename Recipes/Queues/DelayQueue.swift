@@ -20,7 +20,7 @@ import RecipeLayouts
 ///   A long queue is followed with a persistent watch instead, and checked once a second.
 public final class DelayQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
-    private var core: QueueCore<Item> { sessions.core }
+    var core: QueueCore<Item> { sessions.core }
 
     /// A queue at a path, which is created when it is first needed.
     ///
@@ -127,7 +127,4 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     public func retryDeadLetters(limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .due(milliseconds: core.client.runtime.wallTime.milliseconds), limit: limit)
     }
-
-    /// Returns when nothing is left to clean up, or the session is over.
-    package func waitUntilClean() async { await core.waitUntilClean() }
 }

@@ -182,7 +182,4 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     public func retryDeadLetters(limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .atTheEnd, limit: limit)
     }
-
-    /// Returns when nothing is left to clean up, or the session is over.
-    package func waitUntilClean() async { await core.waitUntilClean() }
 }

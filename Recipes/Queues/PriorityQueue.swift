@@ -20,7 +20,7 @@ import RecipeLayouts
 ///   watch instead, and that request reads only its `Stat`.
 public final class PriorityQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
-    private var core: QueueCore<Item> { sessions.core }
+    var core: QueueCore<Item> { sessions.core }
 
     /// A queue at a path, which is created when it is first needed.
     ///
@@ -133,7 +133,4 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     public func retryDeadLetters(priority: Int32, limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .priority(priority), limit: limit)
     }
-
-    /// Returns when nothing is left to clean up, or the session is over.
-    package func waitUntilClean() async { await core.waitUntilClean() }
 }

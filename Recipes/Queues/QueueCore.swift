@@ -4,16 +4,16 @@ import ConclaveSystem
 import RecipeLayouts
 import Synchronization
 
+/// A search that is under way.
+struct SharedSearch {
+    let number: Int
+    /// Whether it has found anything, for all who wait for it.
+    let outcome = OneShot<Result<Bool, ZooKeeperError>>()
+    var waiters = 0
+}
+
 /// What all forms of queues share: one client's window on the head of the queue, and its marks.
 final class QueueCore<Item: QueueItem>: Sendable {
-    /// A search that is under way.
-    struct SharedSearch {
-        let number: Int
-        /// Whether it has found anything, for all who wait for it.
-        let outcome = OneShot<Result<Bool, ZooKeeperError>>()
-        var waiters = 0
-    }
-
     struct State: ~Copyable {
         var window: QueueWindow
         /// The node of which the window knows; `nil` before the first search.
@@ -54,10 +54,6 @@ final class QueueCore<Item: QueueItem>: Sendable {
     func deadLetters(with sessions: any SessionSource) -> DistributedQueue<[UInt8]> {
         DistributedQueue<[UInt8]>(
             sessions, at: nodes.dead, deliveries: nil, identity: settings.identity, acl: settings.acl)
-    }
-
-    func waitUntilClean() async {
-        await client.cleaner.waitUntilIdle()
     }
 
     // MARK: - Looking

@@ -24,7 +24,7 @@ public import ConclaveCore
 ///   before it in the queue; only the first watches the leases, so that one that is given back wakes one waiter.
 /// - **Source**: Curator's layout; one transaction in the place of a lease that waits.
 public struct DistributedSemaphore: Sendable {
-    private let sessions: any SessionSource
+    let sessions: any SessionSource
     private let plan: SemaphorePlan
 
     /// A semaphore whose limit every client knows.
@@ -182,9 +182,6 @@ public struct DistributedSemaphore: Sendable {
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
         try await Revocation.request(contender.path, with: sessions.session)
     }
-
-    /// Returns when every node given up so far has been removed, or the session is over.
-    package func waitUntilClean() async { await sessions.session.cleaner.waitUntilIdle() }
 
     private func hold(
         _ permits: Int, patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil

@@ -89,8 +89,8 @@ package final class EventLoop: Sendable {
     /// The time at which the current turn began to act.
     package var now: Instant { onLoop.now }
 
-    /// From now on the loop stays awake between events that follow each other closely; see ``Vigil``.
-    package func keepVigil() { onLoop.vigil = Vigil() }
+    /// From now on the loop stays awake between events that follow each other closely; see ``SpinWait``.
+    package func enableSpinWait() { onLoop.spinWait = SpinWait() }
 
     /// Has `handler` hear when a descriptor is ready. The loop keeps the handler until ``remove(_:)``.
     ///
@@ -203,12 +203,12 @@ package final class EventLoop: Sendable {
     }
 
     private func wait() {
-        guard let vigil = state.vigil else { return state.wait(mayWait: inbox.withLock { $0.fallAsleep() }) }
+        guard let spinWait = state.spinWait else { return state.wait(mayWait: inbox.withLock { $0.fallAsleep() }) }
         let begin = SystemClock.now()
-        if !vigil.staysAwake || !state.stayAwake(from: begin, hasMail: { inbox.withLock { !$0.isEmpty } }) {
+        if !spinWait.staysAwake || !state.stayAwake(from: begin, hasMail: { inbox.withLock { !$0.isEmpty } }) {
             state.wait(mayWait: inbox.withLock { $0.fallAsleep() })
         }
-        state.vigil?.waited(nanoseconds: state.now.nanoseconds - begin.nanoseconds)
+        state.spinWait?.waited(nanoseconds: state.now.nanoseconds - begin.nanoseconds)
     }
 
     private func runBatch(limit: Int) {

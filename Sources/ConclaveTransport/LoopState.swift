@@ -19,7 +19,7 @@ final class LoopState {
     var now = SystemClock.now()
     var isEnding = false
     /// `nil` for a loop that always sleeps when it has nothing to do.
-    var vigil: Vigil?
+    var spinWait: SpinWait?
     let receiveBuffer = ReceiveBuffer()
     var spareBuffers = SpareBuffers()
 
@@ -44,7 +44,7 @@ final class LoopState {
         repeat {
             wait(mayWait: false)
             if poller.eventCount > 0 || hasMail() || timers.nextDeadline ?? .distantFuture <= now { return true }
-        } while now.nanoseconds - begin.nanoseconds < Vigil.nanoseconds
+        } while now.nanoseconds - begin.nanoseconds < SpinWait.nanoseconds
         return false
     }
 

@@ -79,8 +79,8 @@ extension SessionDriver {
         if case .connecting = state.machine.status, state.machine.hasTriedAllHosts {
             side.outage = state.beginOutage() ?? side.outage
         }
-        guard let teller else { return }
-        for event in state.machine.takeEvents(now: runtime.turn) { teller.tell(event) }
+        guard let dispatcher else { return }
+        for event in state.machine.takeEvents(now: runtime.turn) { dispatcher.tell(event) }
     }
 
     /// Outside of the lock: resumes, tells and does, in order; then sends what the machine wrote and sets the timer.
@@ -186,7 +186,7 @@ extension SessionDriver {
 
     private func sessionOver() {
         runtime.stop()
-        teller?.finish()
+        dispatcher?.finish()
         let observers = state.withLock { state in
             defer { state.observers = [:] }
             return state.observersInOrder

@@ -40,7 +40,7 @@ package final class SessionDriver: Sendable {
     /// The program's own code that hears of calls; `nil` for none.
     let instruments: (any ClientInstruments)?
     /// Tells the instruments what happens to the session.
-    let teller: EventTeller<ClientEvent>?
+    let dispatcher: EventDispatcher<ClientEvent>?
 
     init(
         _ options: ZooKeeperClient.Options, servers: String, runtime: any ClientRuntime, sessionFile: SessionFile?
@@ -56,8 +56,8 @@ package final class SessionDriver: Sendable {
         kerberos = options.credentials.first { $0.scheme == "kerberos" }.map(KerberosLogin.init)
         hasIdentity = Atomic(!options.credentials.isEmpty || tls?.context.certificate != nil)
         instruments = options.instruments
-        teller = options.instruments.map { instruments in
-            EventTeller(on: runtime.executor) { instruments.happened($0) }
+        dispatcher = options.instruments.map { instruments in
+            EventDispatcher(on: runtime.executor) { instruments.happened($0) }
         }
         chroot = servers.chroot
         hasRequestTimeout = session.requestTimeoutMilliseconds != nil

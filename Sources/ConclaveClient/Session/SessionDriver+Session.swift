@@ -14,7 +14,7 @@ extension SessionDriver {
     }
 
     /// Returns when the instruments have heard everything, after the session's end.
-    func untilHeard() async { await teller?.untilHeard() }
+    func untilHeard() async { await dispatcher?.untilHeard() }
 
     func closeInBackground() {
         runtime.submit {

@@ -76,7 +76,7 @@ final class ServerDriver {
     /// Begins to serve. On the loop.
     func start(worker: StorageWorker, sockets: Sockets, severed: Set<UInt16>) throws(SystemError) {
         self.worker = worker
-        loop.keepVigil()
+        loop.enableSpinWait()
         loop.beforeWaiting { [weak self] in self?.endTurn() }
         if let ensemble = configuration.ensemble {
             let peers = PeerNetwork(

@@ -4,13 +4,13 @@
 /// only where the wait before the last was that short: waits for a client and for the disk often take turns.
 ///
 /// - Source: Karlin, Li, Manasse, Owicki: Empirical Studies of Competitive Spinning (SOSP 1991).
-package struct Vigil {
+package struct SpinWait {
     /// How long a loop stays awake at the most.
     package static let nanoseconds: Int64 = 60_000
     private static let longestRest = 256
 
     private var wereShort = (beforeLast: false, last: false)
-    /// Waits that are slept through in any case, now and after the next vigil in vain: whoever is awaited may need this processor.
+    /// Waits that are slept through in any case, now and after the next spin in vain: whoever is awaited may need this processor.
     private var rest = 0
     private var nextRest = 1
 

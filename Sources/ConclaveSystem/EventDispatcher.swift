@@ -4,7 +4,7 @@ import ConclaveCore
 /// code, and may hold a lock.
 ///
 /// Events beyond ``Limits/untoldEvents`` push out the oldest ones.
-package final class EventTeller<Event: Sendable>: Sendable {
+package final class EventDispatcher<Event: Sendable>: Sendable {
     private let events: AsyncStream<Event>.Continuation
     private let task: Task<Void, Never>
 

@@ -5,24 +5,24 @@ import Testing
 
 /// Telling a program's own code.
 @Suite("Telling of events", .live)
-struct EventTellerTests {
+struct EventDispatcherTests {
     @Test("Events are heard in order, and those behind the limit push out the oldest", arguments: [0, 1])
     func limit(beyond: Int) async {
         let limit = Limits.untoldEvents.value
         let heard = Heard<Int>()
         let permits = BlockingQueue<Void>(limit: 1)
-        let teller = EventTeller<Int>(on: OwnThread()) { event in
+        let dispatcher = EventDispatcher<Int>(on: OwnThread()) { event in
             heard.put(event)
             // The listener is busy with the first one while the others come.
             if event == 0 { _ = permits.receive() }
         }
-        teller.tell(0)
+        dispatcher.tell(0)
         await heard.until { !$0.isEmpty }
-        for event in 1...(limit + beyond) { teller.tell(event) }
+        for event in 1...(limit + beyond) { dispatcher.tell(event) }
         permits.send(())
-        teller.finish()
-        teller.tell(-1)
-        await teller.untilHeard()
+        dispatcher.finish()
+        dispatcher.tell(-1)
+        await dispatcher.untilHeard()
         #expect(heard.values == [0] + Array((1 + beyond)...(limit + beyond)))
     }
 }

@@ -1,14 +1,14 @@
 import ConclaveTransport
 import Testing
 
-struct VigilTests {
+struct SpinWaitTests {
     /// How often a loop stays awake in 10,000 waits, with success and in vain.
     private func count(_ isShort: (_ wait: Int, _ isAwake: Bool) -> Bool) -> (won: Int, lost: Int) {
-        var (vigil, won, lost) = (Vigil(), 0, 0)
+        var (spinWait, won, lost) = (SpinWait(), 0, 0)
         for wait in 0..<10_000 {
-            let isShort = isShort(wait, vigil.staysAwake)
-            if vigil.staysAwake { if isShort { won += 1 } else { lost += 1 } }
-            vigil.waited(nanoseconds: isShort ? Vigil.nanoseconds - 1 : Vigil.nanoseconds)
+            let isShort = isShort(wait, spinWait.staysAwake)
+            if spinWait.staysAwake { if isShort { won += 1 } else { lost += 1 } }
+            spinWait.waited(nanoseconds: isShort ? SpinWait.nanoseconds - 1 : SpinWait.nanoseconds)
         }
         return (won, lost)
     }

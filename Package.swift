@@ -34,8 +34,8 @@ let package = Package(
         .target(name: "RecipeLayouts", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(name: "ConclaveIdentity", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(
-            name: "ConclaveTree", dependencies: ["ConclaveCore", "ConclaveIdentity"], exclude: ["README.md"],
-            swiftSettings: pure),
+            name: "ConclaveTree", dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire"],
+            exclude: ["README.md"], swiftSettings: pure),
         .target(
             name: "ConclaveStorage", dependencies: ["ConclaveCore", "ConclaveWire"], exclude: ["README.md"],
             swiftSettings: pure),
@@ -100,7 +100,7 @@ let package = Package(
             ],
             swiftSettings: strict),
 
-        // The face.
+        // The public API and the tool.
         .target(
             name: "Recipes", dependencies: ["RecipeLayouts", "ConclaveCore", "ConclaveSystem", "ConclaveClient"],
             path: "Recipes",
@@ -160,14 +160,19 @@ let package = Package(
             name: "ConclaveSimulator", dependencies: ["ConclaveCore"], path: "Tests/ConclaveSimulator",
             exclude: ["README.md"],
             swiftSettings: pure),
+        .target(
+            name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/WireFixtures",
+            swiftSettings: strict),
         .target(name: "TestLanes", path: "Tests/TestLanes", swiftSettings: strict),
         .target(
             name: "TestFixtures", dependencies: ["ConclaveServer", "ConclaveCommandKit"], path: "Tests/TestFixtures",
             swiftSettings: strict),
         .testTarget(name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], swiftSettings: strict),
-        .testTarget(name: "ConclaveWireTests", dependencies: ["ConclaveCore", "ConclaveWire"], swiftSettings: strict),
         .testTarget(
-            name: "ConclaveTreeTests", dependencies: ["ConclaveCore", "ConclaveWire", "ConclaveTree"],
+            name: "ConclaveWireTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures"],
+            swiftSettings: strict),
+        .testTarget(
+            name: "ConclaveTreeTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveTree"],
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveStorageTests",
@@ -175,7 +180,7 @@ let package = Package(
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveSessionTests",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire", "ConclaveSession"],
+            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire", "WireFixtures", "ConclaveSession"],
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveConsensusTests",
@@ -200,7 +205,7 @@ let package = Package(
         .testTarget(
             name: "ConclaveClientTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
+                "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
                 "ConclaveServer", "TestLanes", "TestFixtures",
             ],
             swiftSettings: strict),
@@ -226,7 +231,8 @@ let package = Package(
         .testTarget(
             name: "RecipesTests",
             dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveClient",
+                "ConclaveServer",
                 "Recipes",
                 "TestLanes", "TestFixtures",
             ],
@@ -280,7 +286,8 @@ let package = Package(
         .testTarget(
             name: "BenchmarkTests",
             dependencies: [
-                "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire", "ConclaveSystem",
+                "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire", "WireFixtures",
+                "ConclaveSystem",
                 "ConclaveServer",
                 "TestLanes",
             ],

@@ -32,7 +32,7 @@ package struct DiskBacklog: Sendable {
     }
 
     /// What a transaction takes while it waits: its bytes, its parts, and its places in the queues of machine and storage.
-    package static func memoryBytes(of proposal: Proposal) -> Int { 2 * proposal.body.count + overheadBytes }
+    package static func memoryBytes(of proposal: Proposal) -> Int { 2 * proposal.byteCount + overheadBytes }
 
     package static let overheadBytes = 1_024
 }

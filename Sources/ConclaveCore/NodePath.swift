@@ -10,6 +10,11 @@ package struct NodePath: Hashable, Sendable {
 
     package init(_ text: String) { utf8 = Array(text.utf8) }
 
+    package init(copying bytes: Span<UInt8>) {
+        // SAFETY: The pointer does not leave the closure.
+        utf8 = unsafe bytes.withUnsafeBufferPointer { unsafe Array($0) }
+    }
+
     package static let root = NodePath(utf8: [UInt8(ascii: "/")])
 
     /// The path as text; bytes that are not UTF-8 become U+FFFD.
@@ -90,7 +95,10 @@ package enum PathViolation: Error, Equatable, Sendable {
         var index = 1
         while index < path.count {
             let byte = path[index]
-            if byte == slash {
+            if byte &- 0x30 < 0x4F {
+                // Digits, letters and the signs between them.
+                index &+= 1
+            } else if byte == slash {
                 if let violation = component(componentStart..<index, of: path) { return violation }
                 componentStart = index + 1
                 index += 1

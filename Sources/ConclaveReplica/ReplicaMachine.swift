@@ -1,150 +1,26 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
 /// One server as one machine: clients, election, leading and following, and what its disk is to do.
 ///
-/// ```
-///        ┌──────────────── a role ends ◀───────────────────┐
-///        ▼                                                 │
-///     looking ─ decided, and storage idle ─▶ leading / learning
-///        ▲                                                 │
-///        └── settling ◀── ends while the history changes ──┘
-/// ```
+/// Events go in, one ``ReplicaOutput`` comes out. Whoever drives it has sockets, a disk and clocks: the server's driver and the
+/// simulator do the same.
 ///
-/// Whoever drives it has sockets, a disk and clocks, and decides nothing: the server's driver and the simulator do the same.
-///
-/// A server's vote is the end of its log; before it takes a role, everything logged is synced and applied. While it has one, it
-/// applies and shows what is committed: a quorum has that on disk, whether this server's own disk has it or not. What a crash takes
-/// from the own log the next leader has, and nobody is served here before this server has it again. Two things wait for the own
-/// disk: acknowledgements, and snapshots, which must not be ahead of the log (``isLogged(_:)``).
+/// A server's vote is the end of its log; before it takes a role, everything logged is synced and applied. While it has one, it applies
+/// and shows what is committed. Two things wait for the own disk: acknowledgements, and snapshots, which must not be ahead of the log.
 package struct ReplicaMachine: Sendable {
-    package enum Phase: Equatable, Sendable {
-        /// Belongs to no ensemble. What the own disk has is committed.
-        case alone
-        /// Waits until storage has changed the history as it was asked to: only then it is known how it ends.
-        case settling
-        case looking
-        case leading
-        case learning
-        case stopped
-    }
+    /// See ``ReplicaRole``.
+    package enum Phase: Equatable, Sendable { case alone, settling, looking, leading, learning, stopped }
 
-    package let options: EnsembleOptions
-    package let rules: StorageRules
-    /// When the event happened that is being dealt with.
-    var now: Instant
-    private var wall = WallTime(milliseconds: 0)
-    package internal(set) var configuration: EnsembleConfiguration
-    package internal(set) var phase = Phase.settling
-    /// The client side. Events of clients go here directly, followed by ``turn(now:wall:)``.
-    package var server: ServerMachine
-    package internal(set) var acceptedEpoch: Int64
-    package internal(set) var currentEpoch: Int64
-    /// Who leads, as far as this server knows.
-    package internal(set) var leaderID: ServerID?
-    /// Whom this server followed until its role ended.
-    private var lostLeader: ServerID?
-    /// Who leads next by the word of the leader that a change of the ensemble has removed.
-    var designated: ServerID?
-
-    var elector: Elector
-    var healing = Healing()
-    var lineage = Lineage()
-    /// Proposed, not in force.
-    var pendingConfiguration: EnsembleConfiguration?
-    /// No configuration in force has listed this server yet. It must keep the list that a person has written: it could not
-    /// start from one without itself.
-    package internal(set) var isJoining: Bool
-    /// At a leader: what waits until the pending configuration is in force.
-    var behindChange: [Proposal] = []
-    /// Whether a single voter may stand alone, which an ensemble must not shrink to.
-    let standaloneEnabled: Bool
-    var leader: LeaderMachine?
-    var learner: LearnerMachine?
-    var learnerLink: LinkID?
-    /// Whom the learner has dialled last.
-    var master: ServerID?
-    /// While this server learns from one of Conclave's leaders, which make a transaction of every write.
-    var forwards: ForwardQueue?
-    /// Serves observers while this server follows.
-    var relay: LeaderMachine?
-    /// At an observer: how many servers it has tried to follow since it last did.
-    var mastersTried = 0
-    /// Who leads under the configuration that the next commit brings into force.
-    var activating: ServerID?
-    /// The connection to a leader from which nothing is read at the moment.
-    var pausedLink: LinkID?
-    /// What was ordered to be logged.
-    package internal(set) var disk = DiskBacklog()
-    var candidacy: Candidacy
-    /// The end of the lease that it has given to a leader. Until then it takes no other role.
-    var boundUntil: Instant
-    /// Connections to the quorum port that came before this server knew that it leads, with what they sent.
-    var early: [(link: LinkID, bytes: [UInt8])] = []
-    /// Connections that the leader has, or a follower from its observers.
-    var learnerLinks: [LinkID] = []
-    /// What is to be read from the logs for learners, the first one after the one that is being read.
-    var historyQuestions: [HistoryQuestion] = []
-    var isReadingHistory = false
-    /// What the leader has to say about sessions, and must not before it is known to have led when it was asked.
-    var sessionAnswers = RingBuffer<SessionAnswer>()
-
-    /// The newest applied transactions.
-    var history: CommittedLog
-    /// Logged or being logged, not applied.
-    var tail = RingBuffer<Proposal>()
-    var lastLogged: Zxid
-    var syncedThrough: Zxid
-    var committedThrough: Zxid
-    /// Memory has what the disk does not, and must not be built on before it has been read again or replaced the history.
-    var mustReload = false
-
-    /// What the history on disk is yet to become.
-    package internal(set) var storage = StorageQueue()
-    /// What storage is to do at once.
-    var orders = RingBuffer<StorageOrder>()
-    /// Chores that have been ordered and not reported.
-    var choreCount = 0
-    var snapshot: SnapshotJob?
-    var snapshotSerial = 0
-    /// Learners that wait for one to begin.
-    var snapshotWaiters: [LinkID] = []
-    var snapshotNotBefore = Instant.start
-    var isSnapshotDue = false
-    /// The next snapshot, or the one being made, is a leader's tree and takes the place of the history.
-    var isReplacingHistory = false
-    /// What the next start would have to replay.
-    var transactionsToReplay: Int
-    /// What it would have to read: the last snapshot and the log behind it.
-    var bytesToLoad: Int
-    var nextPurge: Instant
-    var isPurgeDue = false
-    var isPurging = false
-    var isStopping = false
-    /// Storage has been asked for the last thing.
-    var hasEnded = false
-
-    /// When clients may read without a quorum, unless a leader is found before.
-    var readOnlyAt: Instant?
-    /// What the election has decided, and waits for storage.
-    var decision: (leader: ServerID, state: PeerState)?
-    var proposalSizes = ProposalSizes()
-    var actions: [ReplicaAction] = []
-    var scratch: [LearnerAction] = []
-
-    var moment: Moment {
-        get { Moment(now, wall) }
-        set { (now, wall) = (max(now, newValue.now), newValue.wall) }
-    }
-
-    /// The end of a session is one step, however many nodes it owns. If leaders lost their office over it, none would finish it.
-    static let ephemeralsPerBeat = 10_000
     /// A container's CPU limit or a busy machine holds a process up for about this long.
     private static let shortestTimeoutMilliseconds: Int64 = 200
-    static let earlyLinkLimit = 64
-    static let earlyByteLimit = 64 << 10
+    private static let leastReadOnlyWaitMilliseconds: Int64 = 2000
+
+    private(set) var member: Member
+    private(set) var role = ReplicaRole.settling
 
     /// Takes over what recovery has found.
     ///
@@ -158,293 +34,462 @@ package struct ReplicaMachine: Sendable {
         rules: StorageRules = StorageRules(), replayed: Int = 0, acceptedEpoch: Int64, currentEpoch: Int64,
         hasDatabase: Bool = true, history: [Proposal], now: Instant
     ) {
-        self.rules = rules
-        candidacy = Candidacy(options)
-        self.now = now
-        transactionsToReplay = replayed
-        bytesToLoad = server.snapshotBytes
-        nextPurge = now
-        // It may have given one just before it was started again.
-        boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
-        pendingConfiguration = pending
-        isJoining = configuration.version == 0
-        self.standaloneEnabled = standaloneEnabled
-        self.options = options
-        self.configuration = configuration
-        self.server = server
-        self.acceptedEpoch = acceptedEpoch
-        self.currentEpoch = currentEpoch
-        lastLogged = hasDatabase ? server.tree.lastProcessed : QuorumPacket.noZxid
-        syncedThrough = lastLogged
-        committedThrough = lastLogged
-        self.history = CommittedLog(after: history.first.map { _ in .zero } ?? lastLogged, options: options)
-        if let first = history.first {
-            // The log claims nothing in front of the first transaction it is given.
-            self.history = CommittedLog(after: Zxid(rawValue: first.zxid.rawValue - 1), options: options)
-            for proposal in history { self.history.append(proposal) }
-        }
-        let addresses = configuration.member(options.myID)?.addresses ?? []
-        elector = Elector(
-            options: options, configuration: configuration, pending: pending, role: role,
-            announcing: addresses.map { PeerAddress(host: $0.host, port: $0.electionPort) }, now: now)
+        let membership = Membership(
+            of: options.myID, configuration, pending: pending, standaloneEnabled: standaloneEnabled)
+        let log = ReplicatedLog(
+            endingAt: hasDatabase ? server.tree.lastProcessed : QuorumPacket.noZxid, recent: history,
+            acceptedEpoch: acceptedEpoch, currentEpoch: currentEpoch, options)
+        member = Member(options, membership, role: role, server, log, rules, replayed: replayed, now: now)
     }
 
-    /// A server that stands alone: an ensemble of one, whose own receipt commits.
-    ///
-    /// - Parameter replayed: how many transactions recovery has replayed.
+    /// A standalone server: an ensemble of one, whose own receipt commits.
     package init(alone server: ServerMachine, rules: StorageRules = StorageRules(), replayed: Int = 0, now: Instant) {
         self.init(
             options: EnsembleOptions(myID: ServerID(rawValue: 1)), configuration: .alone, role: .participant,
             server: server, rules: rules, replayed: replayed, acceptedEpoch: 0, currentEpoch: 0, history: [], now: now)
-        phase = .alone
+        role = .standalone
     }
 
-    // MARK: Events
+    /// Takes what storage has found out about its files. Before ``ReplicaEvent/start``.
+    package mutating func assess(_ data: MemberData) { member.assess(data) }
+
+    // MARK: In: clients and operators. What they cause goes on with the next ``ReplicaEvent/turn``.
+
+    /// - Parameters:
+    ///   - peer: address and port as text.
+    ///   - identities: of a client that has proven them at another port.
+    package mutating func connectionOpened(
+        peer: String, peerAddress: String, identities: [Identity]? = nil, at moment: Moment
+    ) -> ConnectionID {
+        member.server.connectionOpened(peer: peer, peerAddress: peerAddress, identities: identities, at: moment)
+    }
+
+    package mutating func received(_ bytes: Span<UInt8>, on id: ConnectionID, at moment: Moment) {
+        member.server.received(bytes, on: id, at: moment)
+    }
+
+    package mutating func handle(_ event: ConnectionEvent, on id: ConnectionID, at moment: Moment) {
+        member.server.handle(event, on: id, at: moment)
+    }
+
+    package mutating func handle(_ event: ServiceEvent, at moment: Moment) { member.server.handle(event, at: moment) }
+
+    /// Ends a session as if its timeout had passed.
+    /// - Returns: `false` if there is no such session, `nil` if another server decides about it.
+    package mutating func expire(_ session: SessionID, at moment: Moment) -> Bool? {
+        member.server.expire(session, at: moment)
+    }
+
+    /// Takes the next step of a restore, if storage is ready for it.
+    package mutating func advance(_ restoration: inout Restoration, at moment: Moment) {
+        precondition(role.phase == .alone, "a member of an ensemble was asked to restore, in phase \(phase)")
+        member.advance(to: moment)
+        if !member.storage.isStopping { member.advance(&restoration) }
+    }
+
+    // MARK: In: servers, storage, time
 
     package mutating func handle(_ event: ReplicaEvent, at moment: Moment) {
-        self.moment = moment
+        member.advance(to: moment)
+        let now = member.now
         switch event {
+        case .turn: break
         case .start: start()
         case .tick: tick()
         case .stop: stop()
+        case .snapshotWanted: member.snapshots.isDue = !member.isHealing
+        case .stored(let report): stored(report)
         case .accepted(let link, let port): accepted(link, port)
-        case .dialled(.election, let server, let link): elector.dialled(link, to: server, now: now)
-        case .dialFailed(.election, let server, let reason): elector.dialFailed(server, reason: reason, now: now)
-        case .dialled(_, let server, let link): dialled(master: server, link)
-        case .dialFailed(_, let server, let reason):
-            if server == master { learner?.connectFailed(reason: reason, now: now) }
-        case .closed(let link, .election): elector.closed(link, now: now)
+        case .dialled(.election, let server, let link): member.elector.dialled(link, to: server, now: now)
+        case .dialled(_, let server, let link):
+            if role.asLearner({ $0.dialled(server, link, now: now) }) != true {
+                member.close(link, "the role has ended")
+            }
+        case .dialFailed(.election, let server, let reason): member.elector.dialFailed(server, reason: reason, now: now)
+        case .dialFailed(_, let server, let reason): role.asLearner { $0.dialFailed(server, reason: reason, now: now) }
+        case .closed(let link, .election): member.elector.closed(link, now: now)
         case .closed(let link, _): closed(link)
         case .drained(_, .election): break
-        case .drained(let link, _): drained(link)
-        case .stored(let report): stored(report)
+        case .drained(let link, _):
+            member.snapshots.drained(link)
+            role.withLearners { $0.machine.drained(link, now: now) }
         }
         turn()
     }
 
     /// Bytes on a connection to another server.
     package mutating func received(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort, at moment: Moment) {
-        self.moment = moment
-        if port == .election { elector.received(bytes, on: link, now: now) } else { received(bytes, on: link) }
+        member.advance(to: moment)
+        let now = member.now
+        if port == .election {
+            member.elector.received(bytes, on: link, now: now)
+        } else {
+            role.asLeader { $0.hub.machine.received(bytes, on: link, now: now) }
+            role.asLearner { $0.received(bytes, on: link, now: now) }
+            member.earlyLinks.received(bytes, on: link, &member.actions)
+        }
         turn()
     }
 
-    /// To be called after every event of the client side: sends its writes on their way.
-    package mutating func turn(at moment: Moment) {
-        self.moment = moment
-        turn()
+    /// To be called before a tick, where the system tells for how long the thread has waited for a processor.
+    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+        // If a change of the leader has not helped, the next one will not.
+        guard role.phase == .leading, !member.elector.monitor.hasAnybodyStarved(now: now) else { return }
+        role.asLeader { $0.hub.machine.weighProcessor(now: now, waitedMilliseconds) }
     }
+
+    /// Everything up to the receipt's zxid survives a crash.
+    package mutating func synced(_ receipt: DurableReceipt) {
+        let now = member.now
+        member.log.synced(through: receipt.through)
+        member.storage.synced(through: receipt.through)
+        if case .standalone = role { member.server.committed(through: receipt.through, at: member.moment) }
+        role.asLeader { $0.hub.machine.synced(through: receipt.through, now: now) }
+        role.asLearner { $0.machine.synced(receipt, now: now) }
+    }
+
+    // MARK: Out
+
+    /// Appends what is to be done.
+    /// - Parameter endsTurn: whether storage is given its work: the transactions that have come by then go with one sync.
+    package mutating func takeOutput(into output: inout ReplicaOutput, endsTurn: Bool) {
+        if endsTurn {
+            dispatchStorage()
+            member.storage.takeRequests(into: &output.storage)
+        }
+        member.actions.move(to: &output.actions)
+        member.server.takeOutput(into: &output)
+    }
+
+    /// Lends the replies and events that wait for a client, if there are any.
+    /// - Parameter send: may keep the bytes instead of copying them if it is told so: they are many.
+    package mutating func flush(_ id: ConnectionID, _ send: (_ bytes: [UInt8], _ mayKeep: Bool) -> Void) {
+        member.server.flush(id, send)
+    }
+
+    /// When ``ReplicaEvent/tick`` is wanted.
+    package var nextDeadline: Instant {
+        var deadline = min(member.server.nextDeadline, min(member.snapshotDeadline, member.storage.nextDeadline))
+        deadline = min(deadline, min(member.elector.nextDeadline, member.candidacy.nextDeadline(now: member.now)))
+        switch role {
+        case .leading(let box): return min(deadline, box.value.nextDeadline(member))
+        case .learning(let box): return min(deadline, box.value.nextDeadline(member))
+        case .looking(let readOnlyAt):
+            if member.isHealing { deadline = min(deadline, member.healing.nextDeadline) }
+            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextCall, electedStallDeadline)
+        case .standalone, .settling, .stopped: return deadline
+        }
+    }
+
+    // MARK: Turns
 
     private mutating func turn() {
         while step() {}
-        if isPurgeDue { purge() }
-        searchEntries()
-        weighDisk()
+        var mayPurge = member.storage.isPurgeDue && !member.isHealing
+        // Snapshots may follow each other within a second, and a learner take longer than that.
+        if mayPurge, member.storage.rules.purgesAfterSnapshots {
+            role.withLearners { mayPurge = !$0.machine.isCatchingSomebodyUp }
+        }
+        member.storage.startBackgroundJobs(mayPurge: mayPurge)
+        role.asLearner { $0.applyBackPressure(&member) }
     }
 
+    /// Hands on what one part has for another.
+    /// - Returns: whether there was something.
+    private mutating func step() -> Bool {
+        if case .standalone = role {
+            guard member.server.pipeline.hasProposals, member.diskTakesMore else {
+                return makeSnapshot() || closeStorage()
+            }
+            while let proposal = member.server.nextProposal() { member.append(proposal, isReplicated: false) }
+            return true
+        }
+        let elected = member.elector.takeActions()
+        for action in elected { perform(action) }
+        // Whom this server has met is on the disk before it takes a role.
+        if !elected.isEmpty { member.updateLineage() }
+        if member.server.takeDigestMismatch() {
+            leave(role.phase == .leading ? member.distrustTree() : role.asLearner { $0.distrustTree(&member) })
+        }
+        var step = role.asLeader { $0.step(&member, mayCommitMore: elected.isEmpty) }
+        if step == nil { step = role.asLearner { $0.step(&member, mayCommitMore: elected.isEmpty) } }
+        var moved = true
+        switch step {
+        case nil: moved = seekRole()
+        case .idle: moved = false
+        case .moved: break
+        case .ended(let reason): leave(reason)
+        }
+        return makeSnapshot() || closeStorage() || moved || !elected.isEmpty
+    }
+
+    private mutating func tick() {
+        let now = member.now
+        member.server.tick(at: member.moment)
+        member.storage.tick(now: now)
+        if now >= member.elector.nextDeadline { member.elector.tick(now: now) }
+        switch role.phase {
+        case .alone: return
+        case .leading: leave(role.asLeader { $0.tick(&member) })
+        case .learning: leave(role.asLearner { $0.tick(member) })
+        case .looking: tickLooking()
+        case .settling, .stopped: break
+        }
+        member.noteCommitted()
+    }
+
+    private mutating func perform(_ action: Elector.Action) {
+        let now = member.now
+        switch action {
+        case .link(let action): member.actions.append(.link(action))
+        case .decided(let leader, let state): member.candidacy.elected(leader, state, now: now)
+        case .pulse(let server): role.asLearner { $0.pulsed(server, member) }
+        case .adopt(let configuration):
+            member.adopt(configuration)
+            role.asLearner { $0.relay?.machine.adopted(configuration) }
+        case .foundHistory:
+            endReadOnly()
+            member.foundHistory()
+        case .heardEverybody: member.healed("has heard the last zxid of all other voters")
+        case .otherHistory(let id, let server):
+            if member.isHindered(by: server) { endReadOnly() }
+            member.met(id, of: server)
+        case .repair(let message, let server): member.received(message, from: server)
+        case .lookingSeen(let server):
+            let roundTrip = member.elector.roundTripMilliseconds
+            role.asLeader { $0.hub.machine.voterIsLooking(server, roundTripMilliseconds: roundTrip, now: now) }
+        case .leaderLooking(let isLate): role.asLearner { $0.machine.leaderIsLooking(isLate: isLate) }
+        case .note(let event): member.actions.append(.note(event))
+        }
+    }
+
+    private mutating func accepted(_ link: LinkID, _ port: PeerPort) {
+        let now = member.now
+        guard port != .election else { return member.elector.accepted(link, now: now) }
+        if port == .quorum ? role.phase == .leading : role.learning?.value.relay != nil {
+            role.withLearners { $0.accept(link, now: now) }
+        } else if port == .observers {
+            member.close(link, "this server follows nobody")
+        } else if role.phase == .learning
+            ? member.membership.pending != nil : role.phase == .looking || role.phase == .settling
+        {
+            member.earlyLinks.accept(link, &member.actions)
+        } else {
+            member.close(link, "this server does not lead")
+        }
+    }
+
+    private mutating func closed(_ link: LinkID) {
+        let now = member.now
+        member.earlyLinks.closed(link)
+        member.storage.forgetHistoryQuestions(of: link)
+        member.snapshots.forget(link)
+        role.withLearners { $0.closed(link, now: now) }
+        role.asLeader { $0.refreshView(&member) }
+        role.asLearner { $0.closed(link, now: now) }
+    }
+
+    // MARK: Storage
+
+    private mutating func dispatchStorage() {
+        while true {
+            if member.storage.isAboutToChangeHistory, !member.snapshots.replacesHistory {
+                member.snapshots.abandon(&member.storage)
+            }
+            guard let begun = member.storage.dispatch(now: member.now) else { return }
+            guard begun == .replacement else { continue }
+            member.snapshots.replaceHistory(now: member.now)
+            _ = makeSnapshot()
+        }
+    }
+
+    private mutating func makeSnapshot() -> Bool {
+        guard let progress = member.makeSnapshot(isLeading: role.phase == .leading) else { return false }
+        role.withLearners { $0.tell(progress, now: member.now) }
+        return true
+    }
+
+    /// When everything that was accepted is on the disk.
+    private mutating func closeStorage() -> Bool {
+        guard member.storage.isStopping, !member.storage.isClosed, member.isAtRest else { return false }
+        member.storage.close()
+        return true
+    }
+
+    private mutating func stored(_ report: StorageReport) {
+        let now = member.now
+        if report.endsStep { member.storage.stepDone() }
+        switch report {
+        case .appended(let receipt, let isSnapshotDue, let replay):
+            member.snapshots.synced(replay: replay, isDue: isSnapshotDue, treeBytes: member.server.tree.snapshotBytes)
+            synced(receipt)
+        case .acceptedEpochSaved(let epoch):
+            member.log.acceptedEpoch = epoch
+            member.savedEpoch()
+            role.asLeader { $0.hub.machine.savedAcceptedEpoch(now: now) }
+            role.asLearner { $0.machine.savedAcceptedEpoch(now: now) }
+        case .currentEpochSaved(let epoch):
+            member.log.currentEpoch = epoch
+            member.savedEpoch()
+            if member.isHealing {
+                member.healed("has all its data")
+                // The leader was lost meanwhile, and the election has begun without this server's vote.
+                if role.phase == .looking, member.candidacy.decision == nil { look() }
+            }
+            role.asLeader { $0.hub.machine.savedCurrentEpoch(now: now) }
+            role.asLearner { $0.savedCurrentEpoch(&member) }
+        case .reloaded(let tree, let warnings):
+            for warning in warnings { member.actions.log(.warning, warning) }
+            member.server.replace(tree)
+            member.log.truncate(to: tree.lastProcessed)
+            leave(role.asLearner { $0.truncated(&member) })
+        case .notCut: role.asLearner { $0.machine.truncationFailed(now: now) }
+        case .snapshot(let report, let serial):
+            guard member.stored(report, serial: serial) else { return }
+            member.log.mustReload = false
+            if member.lineage.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
+                member.actions.log(.info, "has the tree of its leader", .healed)
+            }
+            role.asLearner { $0.machine.snapshotWritten(now: now) }
+        case .historyRead(let link, let proposals):
+            member.storage.historyRead()
+            role.withLearners { $0.machine.historyRead(link, proposals: proposals, now: now) }
+        case .purged(let names):
+            member.storage.purged()
+            if !names.isEmpty { member.actions.log(.info, "purged \(names.count) old files") }
+        case .beganHealing(let aside): member.beganHealing(aside: aside)
+        case .filledHoles(let data, let tree): member.filledHoles(data, tree)
+        case .foundEntries(let entries): member.found(entries)
+        case .historySaved: break
+        }
+    }
+
+    // MARK: Between roles
+
     private mutating func start() {
-        // Tools and backups take the newest snapshot for what the server holds.
-        isSnapshotDue = transactionsToReplay > 0
-        notePurge()
-        guard phase != .alone else { return actions.append(.roleChanged(.standalone)) }
-        server.stopServing(at: moment)
-        if (1..<Self.shortestTimeoutMilliseconds).contains(options.leaderTimeoutMilliseconds) {
-            let timeout = options.leaderTimeoutMilliseconds
-            note(.warning, "conclave.leaderTimeout is \(timeout) ms: any pause that long causes an election")
+        member.storage.tick(now: member.now)
+        guard role.phase != .alone else { return member.actions.append(.roleChanged(.standalone)) }
+        member.server.stopServing(at: member.moment)
+        if case let timeout = member.options.leaderTimeoutMilliseconds,
+            (1..<Self.shortestTimeoutMilliseconds).contains(timeout)
+        {
+            member.actions.log(
+                .warning, "conclave.leaderTimeout is \(timeout) ms: any pause that long causes an election")
         }
         beginLooking()
     }
 
     private mutating func stop() {
-        guard !isStopping else { return }
-        isStopping = true
-        guard phase != .alone else { return }
-        endRole()
-        phase = .stopped
+        guard !member.storage.isStopping else { return }
+        member.storage.stop()
+        if role.phase != .alone { endRole(for: .stopped) }
     }
 
-    private mutating func tick() {
-        server.tick(at: moment)
-        // One step in any case: reads must not keep commits from getting on.
-        commitMore()
-        if now >= elector.nextDeadline { elector.tick(now: now) }
-        let extra = extraBeats
-        if let deadline = leader?.nextDeadline, now >= deadline { leader?.tick(now: now, extraBeats: extra) }
-        if let deadline = learner?.nextDeadline, now >= deadline { learner?.tick(now: now, extraBeats: extra) }
-        if let deadline = relay?.nextDeadline, now >= deadline { relay?.tick(now: now) }
-        if let readOnlyAt, now >= readOnlyAt { serveReadOnly() }
-        judgeDisk()
-        judgeCandidacy()
-        tickHealing()
-        tickLineage()
-        notePurge()
+    /// Leaves the role if there is a reason; a new election begins as soon as storage rests.
+    private mutating func leave(_ reason: String?) {
+        guard let reason else { return }
+        member.actions.log(.warning, reason, .roleLost)
+        endRole(for: .settling)
     }
 
-    /// How many heartbeats more than usual may stay away: time-outs follow the link and the work.
-    private var extraBeats: Int {
-        let distance =
-            learner.map { elector.monitor.roundTripMilliseconds(to: $0.leader) } ?? elector.roundTripMilliseconds
-        let beat = max(1, options.beatMilliseconds)
-        return server.tree.ephemeralCount / Self.ephemeralsPerBeat + Int((distance + beat / 2) / beat)
-            + candidacy.extraBeats
-    }
-
-    /// Has the leader or the learner take its next ``CommitStep``.
-    private mutating func commitMore() {
-        leader?.commitMore(now: now)
-        learner?.takeMore(now: now)
-    }
-
-    /// As long as the clients of this moment allow.
-    var commitStep: CommitStep {
-        server.budget.isLimited ? CommitStep(connections: server.statistics.connections) : .unlimited
-    }
-
-    package var nextDeadline: Instant {
-        var deadline = min(server.nextDeadline, elector.nextDeadline, diskDeadline, snapshotDeadline, healingDeadline)
-        deadline = min(deadline, lineageDeadline, candidacyDeadline)
-        if let leader { deadline = min(deadline, leader.nextDeadline) }
-        if let learner { deadline = min(deadline, learner.nextDeadline) }
-        if let relay { deadline = min(deadline, relay.nextDeadline) }
-        if let readOnlyAt { deadline = min(deadline, readOnlyAt) }
-        if decision != nil, now < boundUntil { deadline = min(deadline, boundUntil) }
-        if candidacy.standsAside, now < candidacy.asideUntil { deadline = min(deadline, candidacy.asideUntil) }
-        if rules.purgeMilliseconds > 0, !isStopping { deadline = min(deadline, nextPurge) }
-        return deadline
-    }
-
-    package mutating func takeActions() -> [ReplicaAction] {
-        guard !actions.isEmpty else { return [] }
-        defer { actions.removeAll(keepingCapacity: true) }
-        return actions
-    }
-
-    mutating func note(_ level: EventLevel, _ message: String, _ kind: ServerEvent.Kind = .other) {
-        actions.append(.note(ServerEvent(level, message, kind)))
-    }
-
-    // MARK: Turns
-
-    /// Hands on what one part has for another, and has storage do what has to be done.
-    /// - Returns: whether something was handed on.
-    private mutating func step() -> Bool {
-        if phase == .alone { return standAlone() || makeSnapshot() || end() }
-        let elected = elector.takeActions()
-        for action in elected { perform(action) }
-        var moved = !elected.isEmpty
-        // Whom this server has met is on the disk before it takes a role.
-        if moved { updateLineage() }
-        if exchange(&server.hasWrongDigest, with: false) { distrustTree() }
-        if leader != nil {
-            moved = lead() || moved
-        } else if learner != nil {
-            moved = learn() || moved
-        } else if phase == .settling, !storage.changesHistory {
-            settle()
-            moved = true
-        } else if phase == .looking, storage.isIdle, now >= boundUntil, let decided = decision {
-            decision = nil
-            endReadOnly()
-            committedThrough = lastLogged
-            applyCommitted()
-            begin(decided.state, decided.leader)
-            moved = true
-        } else if phase == .looking, storage.isIdle, candidacy.standsAside, decision == nil, now >= candidacy.asideUntil
-        {
-            look()
-            moved = true
-        }
-        if !moved, leader?.hasMoreToCommit == true || learner?.hasMoreToTake == true, !server.budget.isSpent {
-            commitMore()
-            moved = true
-        }
-        return makeSnapshot() || end() || moved
-    }
-
-    /// The turn of a server that stands alone.
-    private mutating func standAlone() -> Bool {
-        guard diskTakesMore else { return false }
-        let proposed = server.takeProposals()
-        for proposal in proposed { log(proposal) }
-        return !proposed.isEmpty
-    }
-
-    // MARK: Between roles
-
-    /// Leaves whatever role there is; a new election begins as soon as storage rests.
-    mutating func leave(_ reason: String) {
-        note(.warning, reason, .roleLost)
-        endRole()
-        phase = .settling
-    }
-
-    mutating func endRole() {
-        if server.role.hasQuorum { lineage.served(through: committedThrough) }
-        if isStopping { noteCommitted() }
-        if let learnerLink { close(learnerLink, "the role has ended") }
-        endRelaying()
-        for link in learnerLinks { close(link, "the role has ended") }
-        learnerLinks = []
-        historyQuestions = []
-        behindChange = []
-        sessionAnswers = RingBuffer()
-        if designated != options.myID { closeEarlyLinks() }
-        candidacy.ended(unreached: learner?.hasNotReachedLeader == true ? leaderID : nil, now: now)
-        (learnerLink, master, forwards) = (nil, nil, nil)
-        leader = nil
-        lostLeader = learner == nil ? nil : leaderID
-        learner = nil
-        leaderID = nil
-        decision = nil
-        readOnlyAt = nil
-        proposalSizes = ProposalSizes()
+    private mutating func endRole(for next: ReplicaRole) {
+        let isStopping = member.storage.isStopping
+        member.noteCommitted(onDisk: isStopping)
+        role.asLeader { $0.hub.end(&member) }
+        role.asLearner { $0.end(&member) }
+        let learner = exchange(&role, with: next).learning?.value.machine
+        if member.candidacy.designated != member.options.myID { member.earlyLinks.close(&member.actions) }
+        member.candidacy.ended(
+            following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
         // The next leader is usually found sooner than a client that is turned away finds it.
-        server.stopServing(at: moment, expectingLeaderWithin: isStopping ? 0 : 2 * options.beatMilliseconds)
-        server.dropInFlight(after: lastLogged)
-        actions.append(.roleChanged(.none))
+        member.server.stopServing(
+            at: member.moment, expectingLeaderWithin: isStopping ? 0 : 2 * member.options.beatMilliseconds)
+        member.server.dropInFlight(after: member.log.lastLogged)
+        member.actions.append(.roleChanged(.none))
     }
 
-    /// Looks for a leader, if the history stands; or takes the one that is known.
-    ///
-    /// To lead takes the promises of a quorum, whoever says so: a wrong word costs time and nothing else.
-    private mutating func settle() {
-        if mustReload {
-            mustReload = false
-            return storage.add(.reload(cuttingTo: nil))
+    /// The step of a server without a role.
+    private mutating func seekRole() -> Bool {
+        if role.phase == .settling, !member.storage.changesHistory {
+            settle()
+        } else if role.phase != .looking || !member.storage.isIdle {
+            return false
+        } else if let (leader, state) = member.candidacy.takeDecision(now: member.now) {
+            endReadOnly()
+            member.commit(through: member.log.lastLogged)
+            member.server.metrics.elected(now: member.now)
+            if state == .leading {
+                role = .leading(.init(Leading(&member)))
+            } else {
+                member.earlyLinks.close(&member.actions)
+                role = .learning(
+                    .init(Learning(from: leader, as: state == .observing ? .observer : .participant, member)))
+            }
+        } else if member.candidacy.mayStandAgain(now: member.now) {
+            look()
+        } else {
+            return false
         }
-        guard let next = designated, !isHealing else { return beginLooking() }
-        designated = nil
-        phase = .looking
-        elector.designate(leader: next, zxid: lastLogged, peerEpoch: currentEpoch, now: now)
+        return true
+    }
+
+    /// Looks for a leader, if the history stands; or takes the one that is known. To lead takes the promises of a quorum, whoever
+    /// says so: a wrong word costs time and nothing else.
+    private mutating func settle() {
+        if exchange(&member.log.mustReload, with: false) { return member.storage.add(.reload(cuttingTo: nil)) }
+        guard let next = member.candidacy.designated.take(), !member.isHealing else { return beginLooking() }
+        role = .looking(readOnlyAt: nil)
+        member.elector.designate(
+            leader: next, zxid: member.log.lastLogged, peerEpoch: member.log.currentEpoch, now: member.now)
     }
 
     private mutating func beginLooking() {
-        note(.info, "looks for a leader", .looking)
-        server.metrics.beganLooking(now: now)
+        member.actions.log(.info, "looks for a leader", .looking)
+        member.server.metrics.beganLooking(now: member.now)
         look()
     }
 
-    mutating func look() {
-        phase = .looking
-        designated = nil
-        waitForReadOnly()
-        let standsAside = isDiskSlow || now < candidacy.asideUntil
-        candidacy.standsAside = standsAside
-        elector.start(
-            zxid: lastLogged, currentEpoch: currentEpoch, lostLeader: lostLeader, standsAside: standsAside, now: now)
-        lostLeader = nil
+    private mutating func look() {
+        let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
+        role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
+        let (lostLeader, standsAside) = member.candidacy.enterElection(
+            isDiskSlow: now >= member.stallDeadline, now: now)
+        member.elector.start(
+            zxid: member.log.lastLogged, currentEpoch: member.log.currentEpoch, lostLeader: lostLeader,
+            standsAside: standsAside, now: now)
     }
 
-    /// Applies what is committed.
-    mutating func applyCommitted() {
-        var relayed: [Proposal] = []
-        while let first = tail.first, first.zxid <= committedThrough {
-            _ = tail.popFirst()
-            history.append(first)
-            if relay != nil { relayed.append(first) }
+    /// When a server that was elected gives way, because its disk keeps it from beginning.
+    private var electedStallDeadline: Instant {
+        guard member.candidacy.decision?.state == .leading,
+            member.storage.backlog.waitsSince != nil || member.elector.machine.isDispensable
+        else { return .distantFuture }
+        return member.stallDeadline
+    }
+
+    private mutating func tickLooking() {
+        let now = member.now
+        if case .looking(let readOnlyAt?) = role, now >= readOnlyAt {
+            role = .looking(readOnlyAt: nil)
+            member.serveReadOnly()
         }
-        server.committed(through: committedThrough, at: moment)
-        relay?.relay(relayed, activating: activating, now: now)
-        activating = nil
+        if now >= electedStallDeadline {
+            member.candidacy.gaveWay(roundTripMilliseconds: member.elector.roundTripMilliseconds, now: now)
+            member.actions.log(
+                .warning, "does not lead although it was elected: " + member.diskStall(since: member.diskWaitsSince))
+            member.earlyLinks.close(&member.actions)
+            look()
+            member.candidacy.ended(now: now)
+        }
+        if member.tickHealing() { return role = .settling }
+        if let alert = member.lineage.alert(now: now) { member.actions.append(.note(alert)) }
+    }
+
+    /// Clients must find out where they are served from now on.
+    private mutating func endReadOnly() {
+        if role.phase == .looking { role = .looking(readOnlyAt: nil) }
+        guard member.server.role == .readOnly else { return }
+        member.server.stopServing(at: member.moment)
+        member.actions.append(.roleChanged(.none))
     }
 }

@@ -3,327 +3,496 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// One server as one machine: connections, sessions, request pipeline, tree and watches.
+/// The client side of a server: it carries each request through the parts that own the state.
 ///
-/// Whoever drives the server hands in what happened and when, sends the output of ``takeFlushable()`` and performs ``takeActions()``.
-/// ``ReplicaMachine``, of which this is the client side, takes the proposals, and decides what is committed and which ``role`` the
-/// server has. Nothing is applied, answered or shown to a reader before it is committed.
+/// ```
+/// ConnectionTable ─▶ Handshake, SessionTracker, Authenticator
+///                 ─▶ ReadProcessor
+///                 ─▶ CommitPipeline, or at a learner RequestForwarder ─ commit ─▶ tree ─▶ watches ─▶ reply
+/// ```
+///
+/// ``ReplicaMachine`` takes the proposals, and decides what is committed and which ``role`` the server has. Nothing is applied,
+/// answered or shown to a reader before it is committed.
 package struct ServerMachine: Sendable {
-    /// Bytes waiting for one connection above which no more of its requests are processed.
-    static let outputHighWaterBytes = 1 << 20
+    private(set) var connections: ConnectionTable
+    private(set) var handshake: Handshake
+    private(set) var sessions: SessionTracker
+    private(set) var pipeline: CommitPipeline
+    private var authenticator: Authenticator
+    private var filter: RequestFilter
+    private var reader: ReadProcessor
+    private var forwarder = RequestForwarder()
+    var metrics = ServerMetrics()
 
-    package internal(set) var options: ServerOptions
-    package internal(set) var tree: DataTree
-    package internal(set) var watches: WatchTable
-    package internal(set) var statistics = ServerStatistics()
-    package var metrics = ServerMetrics()
+    /// What was applied when the server last began to serve clients, and when it last stopped.
+    private(set) var served: (from: Zxid, through: Zxid)
+    /// Of a standalone server: what is on its disk and has to wait for the next turn to be applied.
+    private var unapplied: Zxid?
+    private var hasNewSyncs = false
+    private var hasWrongDigest = false
 
-    package internal(set) var role = ServingRole.standalone
-    /// The states between which clients were served, or are: what was applied when that began, and when it last ended.
-    package internal(set) var servedFrom = Zxid.zero
-    package internal(set) var servedThrough = Zxid.zero
-    var learner = LearnerState()
-    /// The sessions that only this server knows.
-    var local: LocalSessions
-    /// At a leader: where each session is connected, once it has written.
-    var places: [SessionID: SessionPlace] = [:]
-    /// No other server has begun to lead before this moment: syncs that came later wait.
-    var leadsThrough = Instant.distantFuture
-    /// Clients have asked for a sync since the leader last looked.
-    var hasNewSyncs = false
-    /// Without a leader: until when clients that connect wait for one, instead of being turned away.
-    var expectsLeaderUntil: Instant?
-    var expiry: SessionExpiry
-    var preparer: Preparer
-    var childLists: ChildListCache
-    var slots: [ClientConnection] = []
-    var slotIndex: [ConnectionID: Int] = [:]
-    /// Where the last answer went: those of one connection come in runs.
-    var answeredSlot = 0
-    var freeSlots: [Int] = []
-    var connectionSerial: UInt64 = 0
-    var connectionOfSession: [SessionID: ConnectionID] = [:]
-    var sessionIDs: SessionIDGenerator
-    var inFlight = RingBuffer<InFlight>()
-    var proposals: [Proposal] = []
-    var actions: [ServerAction] = []
-    var dirty: [ConnectionID] = []
-    var pausedConnections = RingBuffer<ConnectionID>()
-    var freshConnections = 0
-    var effects = TreeEffects()
-    var notifications = WatchNotifications()
-    var nextContainerCheck: Instant
-    var throttle: ConnectionThrottle
-    package internal(set) var budget: TurnBudget
-    /// Of a server that stands alone: what is on its disk and has to wait for the next turn to be applied.
-    var uncommitted: Zxid?
-    /// When the next request that is too long may be named in the log.
-    var nextOversizeNote = Instant.start
-    var accessNotes = AccessNotes()
-    var kerberosTokens: [(connection: ConnectionID, token: [UInt8])] = []
-    var audit = AuditTrail()
-    /// A transaction has led to another digest than it foresaw, and nobody has taken notice yet.
-    var hasWrongDigest = false
-    var now: Instant
-    var wall: WallTime
-    /// Words that the driver answers; anything else in their place is the length of a frame.
-    let commandWords: Set<String>
-
-    /// Takes over a tree that recovery has built.
-    package init(
-        options: ServerOptions, tree: DataTree, commandWords: Set<String>, at moment: Moment
-    ) {
-        self.options = options
-        self.tree = tree
-        self.commandWords = commandWords
-        (now, wall) = (moment.now, moment.wall)
-        servedFrom = tree.lastProcessed
-        childLists = ChildListCache(limitBytes: options.childListCacheBytes)
-        budget = TurnBudget(nanoseconds: options.turnNanoseconds)
-        watches = WatchTable(budget: options.watchBudget)
-        expiry = SessionExpiry(tickMilliseconds: options.tickMilliseconds)
-        local = LocalSessions(tickMilliseconds: options.tickMilliseconds)
-        preparer = Preparer(options: options, lastZxid: tree.lastProcessed, digest: tree.digest)
-        throttle = ConnectionThrottle(options.connectionThrottle, seed: options.hashSeed, now: now)
-        sessionIDs = SessionIDGenerator(serverID: options.serverID, startMilliseconds: wall.milliseconds)
-        nextContainerCheck = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
-        for (session, timeout) in tree.sessions.sorted(by: { $0.key < $1.key }) {
-            expiry.add(session, timeoutMilliseconds: Int64(timeout), now: now)
-        }
-        for session in tree.ownersWithoutSession() { proposeCloseSession(session) }
+    /// Takes over a tree that recovery has built, and serves as a standalone server.
+    package init(options: ServerOptions, tree: DataTree, commandWords: Set<String>, at moment: Moment) {
+        connections = ConnectionTable(options, lastApplied: tree.lastProcessed, now: moment.now)
+        handshake = Handshake(options, words: commandWords, now: moment.now)
+        sessions = SessionTracker(options, wall: moment.wall)
+        pipeline = CommitPipeline(tree, options, wall: moment.wall)
+        authenticator = Authenticator(options)
+        filter = RequestFilter(options)
+        reader = ReadProcessor(options)
+        served = (.zero, .zero)
+        startServing(as: .standalone, at: moment)
     }
 
-    // MARK: Events
+    package var options: ServerOptions { @inline(__always) _read { yield authenticator.options } }
+    var tree: DataTree { @inline(__always) _read { yield pipeline.tree } }
+    var role: ServingRole { sessions.role }
+    private var now: Instant { connections.now }
+    private var inProgress: Int { pipeline.count + forwarder.count }
 
-    /// A client has connected. `peer` is address and port as text.
-    package mutating func connectionOpened(
-        peer: String, peerAddress: String, at moment: Moment
+    private mutating func advance(to moment: Moment) {
+        connections.now = max(now, moment.now)
+        pipeline.setTime(moment.wall)
+    }
+
+    // MARK: Clients
+
+    /// - Parameter identities: of a client that has proven them at another port.
+    mutating func connectionOpened(
+        peer: String, peerAddress: String, identities: [Identity]? = nil, at moment: Moment
     ) -> ConnectionID {
         advance(to: moment)
-        connectionSerial += 1
-        let id = ConnectionID(rawValue: connectionSerial)
-        let connection = ClientConnection(
-            id: id, peer: peer, peerAddress: peerAddress, at: moment, options: options)
-        if let slot = freeSlots.popLast() {
-            slots[slot] = connection
-            slotIndex[id] = slot
-        } else {
-            slotIndex[id] = slots.count
-            slots.append(connection)
-        }
-        freshConnections += 1
-        statistics.connections += 1
+        let id = connections.open(peer: peer, address: peerAddress, at: moment.wall)
+        if let identities, let slot = connections.slot(of: id) { authenticator.adopt(identities, slot, &connections) }
         return id
     }
 
-    package mutating func received(_ bytes: Span<UInt8>, on id: ConnectionID, at moment: Moment) {
+    mutating func received(_ bytes: Span<UInt8>, on id: ConnectionID, at moment: Moment) {
         advance(to: moment)
-        guard let slot = slotIndex[id], slots[slot].phase != .closing else { return }
-        metrics.receivedBytes &+= bytes.count
-        slots[slot].decoder.append(bytes)
+        guard let slot = connections.slot(of: id), !connections[slot].isClosing else { return }
+        connections.receive(bytes, slot)
         process(slot)
     }
 
-    /// The connection is gone, whoever ended it. Its session lives on until it expires.
-    package mutating func connectionClosed(_ id: ConnectionID, at moment: Moment) {
+    mutating func handle(_ event: ConnectionEvent, on id: ConnectionID, at moment: Moment) {
         advance(to: moment)
-        guard let slot = slotIndex.removeValue(forKey: id) else { return }
-        if case .fresh = slots[slot].phase { freshConnections -= 1 }
-        if let session = slots[slot].session, connectionOfSession[session] == id { connectionOfSession[session] = nil }
-        watches.removeAll(of: id.rawValue)
-        // A fresh value lets go of the buffers.
-        slots[slot] = ClientConnection(
-            id: ConnectionID(rawValue: 0), peer: "", peerAddress: "", at: moment, options: options)
-        slots[slot].phase = .closing
-        freeSlots.append(slot)
-        statistics.connections -= 1
-    }
-
-    /// Time has passed. To be called at least at ``nextDeadline``; more often does no harm.
-    package mutating func tick(at moment: Moment) {
-        advance(to: moment)
-        beginTurn()
-        if role.isPreparing { endSessions() }
-        if let end = expectsLeaderUntil, end <= now { receiveWaitingClients() }
-        // Also when nobody is left: who has gone is still filed.
-        if let end = local.nextDeadline, end <= now { endLocalSessions() }
-        if freshConnections > 0 { closeLateConnections() }
-    }
-
-    private mutating func endSessions() {
-        for session in expiry.expire(now: now) where !preparer.isClosing(session) {
-            statistics.sessionsExpired += 1
-            note(.info, "session \(session) expired", .sessionExpired)
-            proposeCloseSession(session)
+        guard let slot = connections.slot(of: id) else { return }
+        switch event {
+        case .drained: proceed(slot)
+        case .closed: connections.remove(id)
+        case .abandoned: connections.abandon(slot)
+        case .answered(let text): connections.answerCommand(text, slot)
+        case .secured(let subject): authenticator.secured(slot, subject: subject, &connections)
+        case .judged(let step): authenticator.judged(step, slot, &connections)
+        case .revoked(let reason): authenticator.turnAway(slot, reason, &connections)
         }
-        if now >= nextContainerCheck { removeExpiredNodes() }
     }
 
-    /// Ends a session as if its time-out had passed.
-    /// - Returns: `false` if there is no such session, `nil` if another server decides about it.
-    package mutating func expire(_ session: SessionID, at moment: Moment) -> Bool? {
+    mutating func handle(_ event: ServiceEvent, at moment: Moment) {
         advance(to: moment)
-        if local.contains(session) {
-            endLocalSession(session)
-            return true
+        switch event {
+        case .loginsChanged(let logins): authenticator.replace(logins, &connections)
+        case .admitted(let identities, let port): authenticator.admitted(identities, at: port)
+        case .refused(let refusal): authenticator.refused(refusal, &connections)
+        case .connectionsRejected(let count): connections.statistics.rejectedConnections += count
+        case .resetServerStatistics: connections.statistics.reset()
+        case .resetConnectionStatistics: connections.resetConnectionStatistics()
         }
-        guard role.isPreparing else { return nil }
-        guard tree.sessions[session] != nil else { return false }
-        if !preparer.isClosing(session) { proposeCloseSession(session) }
+    }
+
+    mutating func expire(_ session: SessionID, at moment: Moment) -> Bool? {
+        advance(to: moment)
+        return sessions.expire(session, &connections, &pipeline)
+    }
+
+    mutating func takeOutput(into output: inout ReplicaOutput) {
+        connections.takeOutput(into: &output)
+        authenticator.audit.takeEntries(into: &output.audit)
+    }
+
+    mutating func flush(_ id: ConnectionID, _ send: (_ bytes: [UInt8], _ mayKeep: Bool) -> Void) {
+        if let slot = connections.slot(of: id) { connections.flush(slot, send) }
+    }
+
+    // MARK: Time
+
+    var nextDeadline: Instant {
+        guard !connections.budget.needsTurn else { return now }
+        let deadline = min(handshake.expectsLeaderUntil ?? .distantFuture, sessions.nextDeadline)
+        return min(min(deadline, connections.nextDeadline), role.isPreparing ? pipeline.nextCleanUp : .distantFuture)
+    }
+
+    /// Begins a turn, and gives it to the connections that have waited longest.
+    mutating func tick(at moment: Moment) {
+        advance(to: moment)
+        connections.budget.beginTurn()
+        if let zxid = unapplied.take() { committed(through: zxid, at: moment) }
+        for _ in 0..<connections.budget.waitingCount {
+            guard let id = connections.budget.nextWaiting() else { break }
+            guard let slot = connections.slot(of: id) else { continue }
+            connections.endDelay(slot)
+            proceed(slot)
+        }
+        sessions.expireGlobal(&connections, &pipeline)
+        if role.isPreparing { pipeline.deleteExpiredNodes(authenticator.options, now: now) }
+        if handshake.endsWaiting(now: now) { resumePaused() }
+        sessions.expireLocal(&connections)
+        connections.closeSilent()
+    }
+
+    // MARK: Roles
+
+    /// - Parameters:
+    ///   - epochStart: the zxid that the epoch begins with, which a leader's first transaction follows.
+    ///   - leaderConfirmsSessions: at a learner, what its leader says of itself: see ``LeaderInfo``.
+    mutating func startServing(
+        as role: ServingRole, epochStart: Zxid? = nil, leaderConfirmsSessions: Bool = false, at moment: Moment
+    ) {
+        advance(to: moment)
+        if let epochStart { withTree { $0.beginEpoch(at: epochStart) } }
+        served.from = tree.lastProcessed
+        pipeline.restart(authenticator.options, now: now)
+        pipeline.leadsThrough = role == .leader ? .start : .distantFuture
+        forwarder = RequestForwarder()
+        reader.confirmsPings = role.isPreparing || role.isLearning && leaderConfirmsSessions
+        sessions.become(role, now: now, &pipeline)
+        handshake.leaderFound(now: now)
+    }
+
+    /// Turns all clients away. What has been logged is applied when it is committed.
+    /// - Parameter milliseconds: how long clients that connect from now on wait for the next leader.
+    mutating func stopServing(at moment: Moment, expectingLeaderWithin milliseconds: Int64 = 0) {
+        advance(to: moment)
+        if role.hasQuorum { handshake.expectLeader(withinMilliseconds: milliseconds, now: now) }
+        served.through = tree.lastProcessed
+        connections.closeSessions(.notServing)
+        pipeline.dropUnlogged()
+        pipeline.leadsThrough = .distantFuture
+        forwarder = RequestForwarder()
+        sessions.become(.none, now: now, &pipeline)
+        authenticator.audit.abandon()
+    }
+
+    /// Goes on with another tree: the history was cut, or replaced by a leader's.
+    mutating func replace(_ tree: DataTree) {
+        pipeline.drop(after: Zxid(rawValue: .min))
+        withTree { $0 = tree }
+        pipeline.restart(authenticator.options, now: now)
+        reader.forgetTree()
+    }
+
+    /// For what is no transaction: snapshots in and out, the configuration's node.
+    mutating func withTree<Result>(_ body: (inout DataTree) -> Result) -> Result {
+        defer { connections.lastApplied = tree.lastProcessed }
+        return pipeline.withTree(body)
+    }
+
+    /// Whether a transaction has led to another digest than it expected, since the last call.
+    mutating func takeDigestMismatch() -> Bool { exchange(&hasWrongDigest, with: false) }
+
+    // MARK: Leading
+
+    @inline(__always)
+    mutating func nextProposal(if admits: (_ bytes: Int) -> Bool = { _ in true }) -> Proposal? {
+        pipeline.nextProposal(if: admits)
+    }
+
+    mutating func dropInFlight(after zxid: Zxid) { pipeline.drop(after: zxid) }
+
+    mutating func setEnsemble(_ view: EnsembleView) { pipeline.setEnsemble(view) }
+
+    /// No other server has begun to lead before that moment, or will: syncs that came until then may be answered.
+    /// - Returns: the moment by which new syncs have come since the last call; `nil` if none has.
+    @discardableResult
+    mutating func leads(through end: Instant, at moment: Moment) -> Instant? {
+        if role == .leader, exchange(&pipeline.leadsThrough, with: end) != end {
+            committed(through: tree.lastProcessed, at: moment)
+        }
+        return exchange(&hasNewSyncs, with: false) ? now : nil
+    }
+
+    /// A learner has sent a write: it becomes a transaction, a refused one too, which the learner recognises by session and cxid.
+    mutating func forwarded(
+        _ request: ForwardedRequest, identities: [Identity], from place: SessionPlace, at moment: Moment
+    ) {
+        advance(to: moment)
+        let (session, cxid) = (request.session, request.cxid)
+        _ = sessions.touch(session, now: now)
+        if request.operation == .createSession {
+            sessions.create(forwarded: request, from: place, &connections, &pipeline)
+        } else if request.operation == .closeSession {
+            pipeline.closeSession(session, cxid: cxid)
+        } else if let code = sessions.refusal(of: request, from: place, pipeline) {
+            pipeline.refuse(code, session: session, cxid: cxid)
+        } else if let size = pipeline.propose(request, identities) {
+            filter.logOversize(size, of: "session \(session)", &connections)
+        }
+    }
+
+    /// See ``SessionTracker/revalidate(_:by:timeoutMilliseconds:isPing:_:_:)``.
+    mutating func revalidate(
+        _ session: SessionID, by place: SessionPlace, timeoutMilliseconds told: Int32, isPing: Bool = false,
+        at moment: Moment
+    ) -> Bool {
+        advance(to: moment)
+        return sessions.revalidate(
+            session, by: place, timeoutMilliseconds: told, isPing: isPing, &connections, pipeline)
+    }
+
+    /// A learner has heard of sessions.
+    mutating func touched(_ touches: [SessionTouch], at moment: Moment) {
+        advance(to: moment)
+        for heard in touches { touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds) }
+    }
+
+    // MARK: Learning
+
+    mutating func takeLeaderCalls() -> [LeaderCall] { forwarder.takeCalls() }
+
+    mutating func takeTouches() -> [SessionTouch] { forwarder.takeTouches() }
+
+    mutating func relay(_ call: LeaderCall, of observer: UInt64) { forwarder.relay(call, of: observer) }
+
+    mutating func enqueue(_ proposal: Proposal) { pipeline.enqueue(proposal) }
+
+    /// The leader has answered the oldest sync. What is in flight was proposed later, so the reply does not wait for it.
+    /// - Returns: the observer that is to be told, if it was one that asked.
+    mutating func syncAnswered(at moment: Moment) -> UInt64? {
+        advance(to: moment)
+        defer { resumePaused() }
+        let sync = forwarder.takeSync()
+        if case .client(let request, let path) = sync { finish(sync: request, path) }
+        return if case .observer(let observer) = sync { observer } else { nil }
+    }
+
+    /// The leader has said whether a session lives.
+    /// - Returns: the observer that is to be told, and what, if it was one that asked.
+    @discardableResult
+    mutating func revalidated(_ session: SessionID, isValid: Bool, at moment: Moment) -> (
+        observer: UInt64, isValid: Bool
+    )? {
+        advance(to: moment)
+        defer { resumePaused() }
+        switch forwarder.takeQuestion(about: session) {
+        case .join(let id): begin(sessions.revalidated(session, on: id, isValid: isValid, &connections, &pipeline))
+        // It has no place among the requests: the leader may answer before writes that were sent earlier are committed.
+        case .ping(let request) where isValid: if connections.isOpen(request) { connections.reply(to: request) }
+        case .ping: connections.close(session: session, .sessionEnded(session))
+        case .observer(let observer, let isHere): return (observer, isValid && isHere)
+        case nil: break
+        }
+        return nil
+    }
+
+    // MARK: From bytes to requests
+
+    /// A connection has got its session.
+    private mutating func begin(_ slot: Int?) {
+        guard let slot else { return }
+        connections.resume(slot)
+        process(slot)
+    }
+
+    private mutating func proceed(_ slot: Int) {
+        process(slot)
+        if connections.mayProceed(slot, inProgress: inProgress) { connections.resume(slot) }
+    }
+
+    /// Gives every paused connection one chance.
+    private mutating func resumePaused() {
+        for _ in 0..<connections.pausedCount {
+            if let slot = connections.resumeOldest(inProgress: inProgress) { process(slot) }
+        }
+    }
+
+    /// Works through the frames that a connection has sent, as far as limits allow.
+    private mutating func process(_ slot: Int) {
+        defer { connections.endRun(slot) }
+        while connections.mayProceed(slot, inProgress: inProgress)
+            || !connections[slot].isReadingPaused && handshake.word(on: slot, connections) != nil
+        {
+            switch connections[slot].phase {
+            case .established(let session): guard takeRequest(slot, session) else { return }
+            case .fresh:
+                guard let request = handshake.accept(on: slot, as: role, &connections) else { return }
+                if request.session == .none {
+                    sessions.create(request, on: slot, &connections, &pipeline, &forwarder)
+                } else if authenticator.allowsReattaching(slot, &connections) {
+                    sessions.reattach(request, on: slot, &connections, &pipeline, &forwarder)
+                }
+            case .creating: return connections.pause(slot)
+            case .closing: return
+            }
+        }
+        connections.hold(slot, inProgress: inProgress)
+    }
+
+    /// - Returns: whether there was one.
+    private mutating func takeRequest(_ slot: Int, _ session: SessionID) -> Bool {
+        guard let (frame, bytes) = connections.nextFrame(slot) else { return false }
+        var body = ByteReader(connections[slot].decoder.buffer, in: frame)
+        guard let header = try? RequestHeader(from: &body) else {
+            connections.close(slot, .badRequest("a frame of \(frame.count) bytes is too short for a header"))
+            return false
+        }
+        let request = Request(
+            slot: slot, connection: connections[slot].id, session: session, xid: header.xid,
+            operation: header.operation, received: now)
+        let cost = request.cost(frameBytes: frame.count)
+        if bytes == frame.count {
+            guard connections.admits(request, frame: frame, cost: cost + request.costOfReply(body, in: pipeline.tree))
+            else { return false }
+        }
+        connections.budget.spend(cost)
+        connections.count(request.operation, slot)
+        if request.operation != .auth, request.operation != .sasl, connections[slot].credentials.isAdmitted,
+            connections.isTouchDue(slot)
+        {
+            touch(session, timeoutMilliseconds: connections[slot].sessionTimeoutMilliseconds)
+        }
+        if filter.passes(request, bytes: bytes, as: role, &connections, &authenticator) { dispatch(request, body) }
         return true
     }
 
-    /// The output of a connection has been sent on; go on with what it asked for.
-    package mutating func outputDrained(_ id: ConnectionID, at moment: Moment) {
+    private mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32) {
+        if !sessions.touch(session, now: now) { forwarder.touch(session, timeoutMilliseconds: timeoutMilliseconds) }
+    }
+
+    private mutating func dispatch(_ request: Request, _ body: ByteReader) {
+        switch request.operation {
+        case .auth: return authenticator.authenticate(request, body, &connections)
+        case .sasl: return authenticator.answerSASL(request, body, &connections)
+        case .sync: if case .sync(let path)? = request.decode(body) { return sync(request, path, body) }
+        // The leader knows an upgraded session only after the transaction that makes it.
+        case .ping where role.asksAboutSessions && !sessions.local.isUpgrading(request.session): return ping(request)
+        case .deleteContainer:
+            return role.isLearning ? connections.refuse(request, .badArguments) : write(request, body)
+        case let operation where operation.isWrite:
+            if options.access.openNodes != .allow, authenticator.refusesOpenNode(request, body, &connections) { return }
+            if !sessions.local.contains(request.session)
+                || sessions.admitsLocalWrite(request, body, &connections, &pipeline, &forwarder)
+            {
+                return write(request, body)
+            }
+        default: break
+        }
+        if !connections.defers(request, body) { read(request, body) }
+    }
+
+    /// Answers what needs no transaction, when no write of its connection is before it.
+    private mutating func read(_ request: Request, _ body: ByteReader) {
+        metrics.reads.record(from: request.received, to: now)
+        if pipeline.preparer.isClosing(request.session) { return connections.fail(request, .sessionExpired) }
+        if request.operation == .ping { return ping(request) }
+        if request.operation.isWrite { return sessions.answerLocally(request, body, &connections) }
+        reader.read(request, body, in: pipeline.tree, &connections)
+    }
+
+    private mutating func ping(_ request: Request) {
+        guard role.asksAboutSessions, !sessions.local.contains(request.session) else {
+            return connections.reply(to: request)
+        }
+        let timeout = connections[request.slot].sessionTimeoutMilliseconds
+        forwarder.ask(.ping(request), about: request.session, timeoutMilliseconds: timeout, isPing: true)
+    }
+
+    private mutating func write(_ request: Request, _ body: ByteReader) {
+        let identities = connections[request.slot].credentials.identities
+        if role.isLearning {
+            guard forwarder.forward(request, body, identities) else {
+                return connections.refuse(request, .marshallingError)
+            }
+        } else if let size = pipeline.propose(request, body, identities) {
+            filter.logOversize(size, of: connections[request.slot].peer, &connections)
+        }
+        connections.beginWrite(request)
+        if options.access.audits { authenticator.audit.began(request.decode(body), on: connections[request.slot]) }
+    }
+
+    private mutating func sync(_ request: Request, _ path: NodePath, _ body: ByteReader) {
+        if role.isLearning {
+            forwarder.forward(sync: request, path, body, connections[request.slot].credentials.identities)
+        } else {
+            hasNewSyncs = true
+            guard pipeline.delays(sync: request, path) else {
+                return connections.reply(to: request) { $0.writePath(path) }
+            }
+        }
+        connections.beginWrite(request)
+    }
+
+    // MARK: From commits to replies
+
+    /// Applies and answers everything up to a zxid, in order.
+    mutating func committed(through zxid: Zxid, at moment: Moment) {
         advance(to: moment)
-        guard let slot = slotIndex[id] else { return }
-        process(slot)
-        if slots[slot].isReadingPaused, canProcess(slot) { resumeReading(slot) }
-    }
-
-    /// When ``tick(at:)`` has something to do next.
-    package var nextDeadline: Instant {
-        if budget.needsTurn { return now }
-        var deadline = expectsLeaderUntil ?? .distantFuture
-        if role.isPreparing { deadline = min(deadline, nextContainerCheck, expiry.nextDeadline ?? .distantFuture) }
-        // Nobody can reach a server that does not serve, so nobody's time runs.
-        if role != .none, let end = local.nextDeadline { deadline = min(deadline, end) }
-        // On whole seconds, so that the deadline does not move with every event.
-        if freshConnections > 0 {
-            deadline = min(deadline, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000))
-        }
-        return deadline
-    }
-
-    // MARK: Output
-
-    /// Transactions to be logged, in order, since the last call.
-    package mutating func takeProposals() -> [Proposal] {
-        guard !proposals.isEmpty else { return [] }
-        defer { proposals.removeAll(keepingCapacity: true) }
-        return proposals
-    }
-
-    /// The same, as far as they fit into a window.
-    mutating func takeProposals(within window: inout SendWindow, now: Instant) -> [Proposal] {
-        var count = 0
-        while count < proposals.count, window.admits(proposals[count].body.count, now: now) { count += 1 }
-        guard count < proposals.count else { return takeProposals() }
-        defer { proposals.removeFirst(count) }
-        return Array(proposals[..<count])
-    }
-
-    var hasProposals: Bool { !proposals.isEmpty }
-
-    package mutating func takeActions() -> [ServerAction] {
-        guard !actions.isEmpty else { return [] }
-        defer { actions.removeAll(keepingCapacity: true) }
-        return actions
-    }
-
-    /// Connections with output that has not been taken, in the order in which they got it.
-    package mutating func takeFlushable() -> [ConnectionID] {
-        guard !dirty.isEmpty else { return [] }
-        for id in dirty { if let slot = slotIndex[id] { slots[slot].isDirty = false } }
-        defer { dirty.removeAll(keepingCapacity: true) }
-        return dirty
-    }
-
-    /// Hands over what is to be sent on a connection; nothing for one that is gone.
-    package mutating func takeOutput(of id: ConnectionID, _ send: (Span<UInt8>) -> Void) {
-        guard let slot = slotIndex[id], slots[slot].output.count > 0 else { return }
-        do {
-            let bytes = slots[slot].output.bytes
-            send(bytes.span)
-        }
-        // Small buffers are used again; large ones would stay with connections that need them once.
-        let keepsMemory = slots[slot].output.bytes.capacity <= 1 << 16
-        slots[slot].output.bytes.removeAll(keepingCapacity: keepsMemory)
-    }
-
-    /// Hands over the bytes themselves if they are so many that a copy would be felt; `nil` if they are few.
-    package mutating func takeLargeOutput(of id: ConnectionID) -> [UInt8]? {
-        guard let slot = slotIndex[id], slots[slot].output.count >= Self.largeOutputBytes else { return nil }
-        var bytes: [UInt8] = []
-        swap(&slots[slot].output.bytes, &bytes)
-        return bytes
-    }
-
-    private static let largeOutputBytes = 1 << 16
-
-    /// Answers a four-letter word and closes the connection.
-    package mutating func answer(_ text: String, to id: ConnectionID) {
-        guard let slot = slotIndex[id] else { return }
-        slots[slot].output.writeRaw(text.utf8)
-        markDirty(slot)
-        close(slot, .commandAnswered)
-    }
-
-    // MARK: Helpers
-
-    mutating func advance(to moment: Moment) {
-        now = max(now, moment.now)
-        wall = moment.wall
-    }
-
-    mutating func note(_ level: EventLevel, _ message: String, _ kind: ServerEvent.Kind = .other) {
-        actions.append(.note(ServerEvent(level, message, kind)))
-    }
-
-    mutating func markDirty(_ slot: Int) {
-        guard !slots[slot].isDirty else { return }
-        slots[slot].isDirty = true
-        dirty.append(slots[slot].id)
-    }
-
-    /// Lets the output go out and then the connection; whatever else arrives on it is dropped.
-    mutating func close(_ slot: Int, _ reason: DropReason) {
-        guard slots[slot].phase != .closing else { return }
-        let id = slots[slot].id
-        if case .fresh = slots[slot].phase { freshConnections -= 1 }
-        if let session = slots[slot].session, connectionOfSession[session] == id { connectionOfSession[session] = nil }
-        slots[slot].phase = .closing
-        watches.removeAll(of: id.rawValue)
-        metrics.dropped(reason)
-        actions.append(.close(id, reason))
-    }
-
-    private mutating func closeLateConnections() {
-        for slot in slots.indices {
-            guard case .fresh(let deadline) = slots[slot].phase, deadline <= now else { continue }
-            close(slot, .noSessionInTime)
+        defer { resumePaused() }
+        connections.budget.answeredQueued()
+        let before = connections.budget.total
+        while pipeline.isDue(committed: zxid) {
+            // In an ensemble the leader and its learners commit in steps.
+            if connections.budget.hasSpentTurn(since: before), role == .standalone { return unapplied = zxid }
+            switch pipeline.takeWaiter() {
+            case .write(let write): apply(pipeline.takeTransaction(), for: write)
+            case .sync(let request, let path): finish(sync: request, path)
+            case .handshake(let id): apply(pipeline.takeTransaction(), for: nil, handshake: id)
+            case .nobody:
+                let proposal = pipeline.takeTransaction()
+                apply(proposal, for: forwarder.takeWrite(for: proposal))
+            }
         }
     }
 
-    private mutating func removeExpiredNodes() {
-        nextContainerCheck = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
-        let candidates = tree.expiredNodes(
-            now: wall, neverUsedMilliseconds: options.containerNeverUsedMilliseconds,
-            limit: options.containerDeletesPerMinute)
-        for path in candidates {
-            guard let transaction = preparer.prepareDeleteContainer(path, tree: tree, wall: wall) else { continue }
-            propose(transaction, for: .server)
+    private mutating func apply(_ proposal: Proposal, for write: PendingWrite?, handshake: ConnectionID? = nil) {
+        let (header, operation) = (proposal.header, proposal.operation)
+        let (session, closes) = (header.session, operation == .closeSession)
+        connections.budget.spend(TurnBudget.transaction + proposal.byteCount * TurnBudget.copiedByte)
+        if closes, options.access.audits {
+            authenticator.audit.removed(ephemerals: tree.ephemerals(of: session), of: session)
+        }
+        pipeline.apply(proposal, recordsEvents: !connections.watches.isEmpty, recordsStats: write != nil)
+        connections.lastApplied = tree.lastProcessed
+        metrics.applied(header, digest: pipeline.tree.digest, as: role, at: pipeline.preparer.wall)
+        if let wrong = pipeline.effects.digestMismatch {
+            (hasWrongDigest, metrics.digestMismatches) = (true, metrics.digestMismatches + 1)
+            connections.log(
+                .error, "zxid \(wrong.zxid): digest mismatch: found \(wrong.found), expected \(wrong.expected)")
+        }
+        if pipeline.effects.isRecording { reader.notify(of: pipeline.effects.effects, at: proposal.zxid, &connections) }
+        if let write { finish(write, with: proposal) }
+        if closes || write?.request.operation == .closeSession {
+            connections.close(session: session, .sessionEnded(session))
+        }
+        if closes {
+            sessions.closed(session)
+            forwarder.forget(session)
+        } else if operation == .createSession, let timeout = tree.sessions[session] {
+            begin(sessions.created(session, timeoutMilliseconds: timeout, for: handshake, &connections))
         }
     }
-}
 
-/// What `srvr` and `mntr` tell about the server.
-package struct ServerStatistics: Sendable {
-    package var received: Int64 = 0
-    package var sent: Int64 = 0
-    package var connections = 0
-    package var sessionsExpired: Int64 = 0
-    package var authenticationFailures: Int64 = 0
-    package var digestMismatches: Int64 = 0
-    package var latency = LatencyStatistics()
-    package var lastResponseBytes = -1
-    package var smallestResponseBytes = -1
-    package var largestResponseBytes = -1
+    private mutating func finish(_ write: PendingWrite, with proposal: Proposal) {
+        let request = write.request
+        defer { sessions.answered(request, &connections) }
+        if options.access.audits {
+            authenticator.audit.ended(on: request.connection, with: proposal.transaction.change)
+        }
+        guard connections.endWrite(request) else { return }
+        // The leader knows the session elsewhere: only a new connection tells it where the client is (ZOOKEEPER-710).
+        if proposal.failure == .sessionMoved { return connections.close(request.slot, .sessionMoved(request.session)) }
+        metrics.updates.record(from: request.received, to: now)
+        write.reply(with: proposal, stats: pipeline.effects.partStats, &connections)
+        if request.operation != .closeSession { readDeferred(request.slot) }
+    }
 
-    /// What `srst` sets back.
-    package mutating func reset() {
-        received = 0
-        sent = 0
-        latency = LatencyStatistics()
+    private mutating func finish(sync request: Request, _ path: NodePath) {
+        connections.budget.answeredQueued()
+        guard connections.endWrite(request) else { return }
+        connections.reply(to: request) { $0.writePath(path) }
+        readDeferred(request.slot)
+    }
+
+    private mutating func readDeferred(_ slot: Int) {
+        while let (request, body) = connections.nextDeferredRead(slot) { read(request, ByteReader(body)) }
     }
 }

@@ -118,7 +118,7 @@ extension Store {
                 guard found.last?.zxid.isFollowed(by: proposal.zxid) ?? true else { return false }
                 if let last = found.last?.zxid, joints.separates(last, from: proposal.zxid) { return false }
                 found.append(proposal)
-                bytes += proposal.body.count
+                bytes += proposal.byteCount
                 guard bytes >= limitBytes else { continue }
                 bookmarks =
                     bookmarks.suffix(Self.bookmarkLimit - 1) + [

@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 import Foundation
+import WireFixtures
 
 /// A server that opens sessions and answers nothing on a connection before so many requests have come; then it answers all of
 /// them at once, and from then on each as it comes.

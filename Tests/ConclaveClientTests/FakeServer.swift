@@ -4,6 +4,7 @@ import ConclaveWire
 import Foundation
 import Synchronization
 import TestLanes
+import WireFixtures
 
 @testable import ConclaveSystem
 

@@ -1,9 +1,10 @@
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 @Suite("Logins, demands and the audit trail")
 struct AccessTests {
@@ -46,7 +47,7 @@ struct AccessTests {
     func takeover(required: [Scheme]) throws {
         var server = harness { $0.requiredSchemes = required }
         let (first, session) = try server.connect()
-        server.machine.connectionSecured(first, subject: "CN=a")
+        server.machine.handle(.secured(subject: "CN=a"), on: first, at: server.moment)
         let claim = ClientRequest.auth(scheme: "x509", credential: Array("CN=a".utf8))
         for request in [claim, .ping] { #expect(try server.perform(request, on: first).header.error == .ok) }
         for (request, code) in [(claim, ZooKeeperError.Code.authenticationFailed), (.ping, .saslRequired)] {
@@ -98,7 +99,7 @@ struct AccessTests {
         var server = harness { _ in }
         for address in ["127.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"] {
             let id = try server.connect(address: address).id
-            if address == "10.0.0.1" { server.machine.connectionSecured(id, subject: nil) }
+            if address == "10.0.0.1" { server.machine.handle(.secured(subject: nil), on: id, at: server.moment) }
             _ = try server.perform(.auth(scheme: "digest", credential: Array("a:b".utf8)), on: id)
         }
         #expect(server.notes.map { $0.message.prefix(8) } == ["10.0.0.2"])
@@ -137,7 +138,7 @@ struct AccessTests {
         server.disconnect(id)
         server.sync()
         let start = "session=\(session.session)\tuser=a^Ib^J,127.0.0.1\tip=127.0.0.1\toperation="
-        let lines = server.machine.takeAuditEntries().map { $0.line(serverUser: "zk").replacing(start, with: "") }
+        let lines = server.takeAuditEntries().map { $0.line(serverUser: "zk").replacing(start, with: "") }
         #expect(
             lines == [
                 "create\tznode=/e0000000000\tznode_type=ephemeral_sequential\tresult=success",
@@ -149,7 +150,7 @@ struct AccessTests {
             ])
         server.send(.create("/lost"), on: try server.connect().id)
         server.machine.stopServing(at: server.moment)
-        #expect(server.machine.takeAuditEntries().map { $0.line(serverUser: "").hasSuffix("result=invoked") } == [true])
+        #expect(server.takeAuditEntries().map { $0.line(serverUser: "").hasSuffix("result=invoked") } == [true])
     }
 
     @Test("A connection has one token of Kerberos judged at a time", arguments: [false, true])
@@ -157,8 +158,8 @@ struct AccessTests {
         var server = harness { ($0.acceptsKerberos, $0.requiredSchemes) = (true, [.sasl]) }
         let id = try server.connect().id
         for _ in 0..<(isImpatient ? 3 : 1) { server.send(.sasl(token: [1]), on: id) }
-        #expect(server.machine.takeKerberosTokens().map(\.token) == [[1]])
-        server.machine.judged(.accepted(user: "alice@HOME"), on: id, at: server.moment)
+        #expect(server.kerberosTokens == [[1]])
+        server.machine.handle(.judged(.accepted(user: "alice@HOME")), on: id, at: server.moment)
         server.drain()
         guard !isImpatient else { return #expect(server.closed[id] == .authenticationFailed) }
         _ = try server.nextFrame(id)

@@ -1,8 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveReplica
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// Writes that do not fit into the window, which has room for one here.
 struct FlowControlTests {
@@ -19,7 +20,7 @@ struct FlowControlTests {
         ring.send(.ping, xid: ReservedXid.ping, on: writer, at: followers[0])
         ring.advance(milliseconds: 10)
         #expect(try ring.reply(writer)?.xid == ReservedXid.ping)
-        #expect(ring.nodes[Int(leader.rawValue) - 1].server.lastMade.counter == 3)
+        #expect(ring.nodes[Int(leader.rawValue) - 1].member.server.pipeline.preparer.lastZxid.counter == 3)
         for id in ring.ids { ring.resumeDisk(id) }
         #expect(try (1...10).map { _ in try ring.reply(writer)?.xid } == Array(1...10))
     }

@@ -42,7 +42,10 @@ struct HistoryQuestionTests {
         }
 
         mutating func perform() {
-            while let order = node.nextOrder() {
+            var output = ReplicaOutput()
+            node.takeOutput(into: &output, endsTurn: true)
+            defer { if !output.isEmpty { perform() } }
+            for order in output.storage {
                 switch order {
                 case .readHistory(let question): questions.append(question.link)
                 case .saveAcceptedEpoch(let epoch): node.handle(.stored(.acceptedEpochSaved(epoch)), at: moment)

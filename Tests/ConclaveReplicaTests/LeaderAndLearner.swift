@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// The client sides of a leader and of one of its followers, with nothing between them but calls.
 struct LeaderAndLearner {
@@ -93,10 +94,10 @@ struct LeaderAndLearner {
     /// Lets time pass at both, with the touches that the leader asks for.
     mutating func advance(milliseconds: Int64) {
         learner.advance(milliseconds: milliseconds)
-        let touches = learner.machine.takeTouchedSessions()
+        let touches = learner.machine.takeTouches()
         leader.now = learner.now
         leader.wall = learner.wall
-        leader.machine.touched(touches.map { ($0.session, $0.timeoutMilliseconds) }, at: leader.moment)
+        leader.machine.touched(touches, at: leader.moment)
         leader.advance(milliseconds: 0)
         settle()
     }

@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// `leaderServes=no`: clients of an ensemble are left to those that do not lead.
 struct LeaderServesTests {

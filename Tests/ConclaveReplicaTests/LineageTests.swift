@@ -187,7 +187,7 @@ struct LineageTests {
         #expect(
             ring.hasSaid(1, "serves no longer: digest mismatch in its tree")
                 && ring.roles[0].suffix(2) == [.none, .follower])
-        #expect(ring.allServe(1...5) && ring.nodes[0].server.tree.digest == ring.nodes[2].server.tree.digest)
+        #expect(ring.allServe(1...5) && ring.nodes[0].tree.digest == ring.nodes[2].tree.digest)
     }
 
     @Test("A tree that has come from the leader is not set aside again and again")

@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// Sessions that only one server knows (ClientProtocol.md, section 12; QuorumProtocol.md, section 8).
 struct LocalSessionTests {
@@ -22,11 +23,11 @@ struct LocalSessionTests {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.connect()
         #expect(session.session != .none && session.timeoutMilliseconds == 10_000 && session.readOnly == false)
-        #expect(pair.learner.machine.localSessionCount == 1 && pair.learner.machine.tree.sessions.isEmpty)
+        #expect(pair.learner.machine.sessions.local.count == 1 && pair.learner.machine.tree.sessions.isEmpty)
         #expect(try pair.perform(.ping, on: id).header.error == .ok)
         #expect(try pair.perform(.closeSession, on: id).header.error == .ok)
         #expect(pair.learner.closed[id] == .sessionEnded(session.session))
-        #expect(pair.learner.machine.localSessionCount == 0)
+        #expect(pair.learner.machine.sessions.local.count == 0)
         #expect(pair.calls.isEmpty && pair.replicated.isEmpty)
     }
 
@@ -34,7 +35,7 @@ struct LocalSessionTests {
     func atLeader() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.leader.connect()
-        #expect(pair.leader.machine.localSessionCount == 1)
+        #expect(pair.leader.machine.sessions.local.count == 1)
         #expect(try pair.leader.perform(.create("/a"), on: id).header.error == .ok)
         #expect(try pair.leader.perform(.closeSession, on: id).header.error == .ok)
         #expect(pair.leader.closed[id] == .sessionEnded(session.session))
@@ -46,7 +47,7 @@ struct LocalSessionTests {
         var pair = LeaderAndLearner()
         let (_, session) = try pair.connect()
         #expect(pair.learner.machine.tree.sessions.keys.contains(session.session))
-        #expect(pair.learner.machine.localSessionCount == 0)
+        #expect(pair.learner.machine.sessions.local.count == 0)
     }
 
     @Test("Writes of a session that it does not know a leader carries out for another server")
@@ -105,7 +106,9 @@ struct LocalSessionTests {
         #expect(pair.learner.closed[id] == nil)
         pair.advance(milliseconds: 13_000)
         #expect(pair.learner.closed[id] == .sessionEnded(session.session))
-        #expect(pair.learner.machine.localSessionCount == 0 && pair.learner.machine.statistics.sessionsExpired == 1)
+        #expect(
+            pair.learner.machine.sessions.local.count == 0
+                && pair.learner.machine.connections.statistics.sessionsExpired == 1)
         #expect(try pair.reattach(session).answer?.session == SessionID.none)
         #expect(pair.replicated.isEmpty)
     }
@@ -118,7 +121,7 @@ struct LocalSessionTests {
         #expect(answer?.session == session.session)
         #expect(pair.learner.closed[first] == .sessionMoved(session.session))
         #expect(try pair.perform(.create("/a"), on: second).header.error == .ok)
-        #expect(pair.learner.machine.localSessionCount == 1)
+        #expect(pair.learner.machine.sessions.local.count == 1)
     }
 
     @Test("At any other server it has ended")
@@ -216,11 +219,11 @@ struct LocalSessionTests {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()
         #expect(try pair.perform(.create("/p"), on: id).header.error == .ok)
-        #expect(pair.learner.machine.localSessionCount == 1)
+        #expect(pair.learner.machine.sessions.local.count == 1)
         #expect(try pair.perform(Self.ephemeral, on: id).header.error == .ok)
         #expect(pair.replicated.dropFirst().first?.change == .createSession(timeoutMilliseconds: 10_000))
         #expect(pair.replicated.map(\.header.session) == [session.session, session.session, session.session])
-        #expect(pair.learner.machine.localSessionCount == 0)
+        #expect(pair.learner.machine.sessions.local.count == 0)
         #expect(pair.learner.machine.tree.ephemerals(of: session.session) == ["/e"])
         // The next ones find it so, and so does any server that it goes to.
         #expect(try pair.perform(.create("/f", flags: 1), on: id).header.error == .ok)
@@ -240,7 +243,7 @@ struct LocalSessionTests {
         #expect(try pair.perform(Self.ephemeral, on: id).header.error == .ok)
         let (other, _) = try pair.connect()
         #expect(try pair.perform(.closeSession, on: other).header.error == .ok)
-        #expect(pair.learner.machine.localSessionCount == 0)
+        #expect(pair.learner.machine.sessions.local.count == 0)
         pair.advance(milliseconds: 60_000)
         #expect(pair.learner.machine.nextDeadline > pair.learner.now)
     }
@@ -255,7 +258,7 @@ struct LocalSessionTests {
         let (own, other) = try pair.leader.connect()
         #expect(try pair.leader.perform(.create("/g", flags: 1), on: own).header.error == .ok)
         #expect(pair.leader.machine.tree.ephemerals(of: other.session) == ["/g"])
-        #expect(pair.leader.machine.localSessionCount == 0)
+        #expect(pair.leader.machine.sessions.local.count == 0)
     }
 
     @Test("An upgraded session ends by the leader's clock, and its pings mean that the leader has heard")
@@ -326,7 +329,7 @@ struct LocalSessionTests {
         _ = pair.learner.machine.takeLeaderCalls()
         pair.learner.machine.stopServing(at: pair.learner.moment)
         pair.serve(as: .follower)
-        #expect(pair.learner.machine.localSessionCount == 0)
+        #expect(pair.learner.machine.sessions.local.count == 0)
         #expect(try pair.reattach(session).answer?.session == SessionID.none)
     }
 }

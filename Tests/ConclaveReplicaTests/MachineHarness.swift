@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// A server machine on a manual clock, with a log that is synced when the test says so.
 struct MachineHarness {
@@ -18,6 +19,8 @@ struct MachineHarness {
     var paused: Set<ConnectionID> = []
     var commands: [(word: String, connection: ConnectionID)] = []
     var notes: [ServerEvent] = []
+    var kerberosTokens: [[UInt8]] = []
+    private var audit: [AuditEntry] = []
     private var received: [ConnectionID: FrameDecoder] = [:]
     private var cxid: Int32 = 0
 
@@ -42,7 +45,7 @@ struct MachineHarness {
     }
 
     mutating func disconnect(_ id: ConnectionID) {
-        machine.connectionClosed(id, at: moment)
+        machine.handle(.closed, on: id, at: moment)
         drain()
     }
 
@@ -68,21 +71,33 @@ struct MachineHarness {
             confirmSessions()
             machine.leads(through: .distantFuture, at: moment)
         }
-        let proposals = machine.takeProposals().map(\.transaction)
+        var proposals: [Transaction] = []
+        while let proposal = machine.nextProposal() { proposals.append(proposal.transaction) }
         unsynced += proposals
         log += proposals
-        for action in machine.takeActions() {
+        var output = ReplicaOutput()
+        machine.takeOutput(into: &output)
+        audit += output.audit
+        for action in output.clients {
             switch action {
             case .close(let id, let reason): closed[id] = reason
             case .pauseReading(let id): paused.insert(id)
             case .resumeReading(let id): paused.remove(id)
             case .command(let word, let id): commands.append((word, id))
+            case .judgeKerberos(let token, _): kerberosTokens.append(token)
             case .note(let event): notes.append(event)
             }
         }
-        for id in machine.takeFlushable() {
-            machine.takeOutput(of: id) { received[id, default: FrameDecoder(maximumBytes: 64 << 20)].append($0) }
+        for id in output.flushable {
+            machine.flush(id) { bytes, _ in
+                received[id, default: FrameDecoder(maximumBytes: 64 << 20)].append(bytes.span)
+            }
         }
+    }
+
+    mutating func takeAuditEntries() -> [AuditEntry] {
+        drain()
+        return exchange(&audit, with: [])
     }
 
     /// What a leader asks itself about sessions, when its quorum says at once that it leads.

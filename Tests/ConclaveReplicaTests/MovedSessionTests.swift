@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// A session whose client has gone from one learner to another server, while things of it are still on their way.
 @Suite struct MovedSessionTests {
@@ -53,7 +54,7 @@ import Testing
         var request = ConnectRequest.new()
         (request.session, request.password) = (session.session, session.password)
         let late = harness.open()
-        if isAbandoned { harness.machine.connectionAbandoned(late) }
+        if isAbandoned { harness.machine.handle(.abandoned, on: late, at: harness.moment) }
         harness.handshake(late, request)
         #expect(Array(harness.closed.keys) == [isAbandoned ? late : present])
     }

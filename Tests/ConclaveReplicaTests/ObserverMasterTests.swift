@@ -10,7 +10,7 @@ struct ObserverMasterTests {
         var ring = try ReplicaRing(
             count, apart: false, observers: observers, ensemble: { $0.observerPort = ReplicaRing.observerPort })
         ring.advance(milliseconds: 3_000)
-        let leader = ServerID(rawValue: Int64(try #require(ring.nodes.firstIndex { $0.server.role == .leader })) + 1)
+        let leader = ServerID(rawValue: Int64(try #require(ring.nodes.firstIndex { $0.servingRole == .leader })) + 1)
         return (ring, leader)
     }
 

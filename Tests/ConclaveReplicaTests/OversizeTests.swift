@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// What is too long is refused to whoever asked, and nothing that is taken is too long for a later step.
 struct OversizeTests {
@@ -70,7 +71,7 @@ struct OversizeTests {
         let watches = SetWatches(relativeZxid: .zero, data: [], exist: paths, child: [])
         server.send(.setWatches(watches), on: client, xid: ReservedXid.setWatches)
         #expect(try server.next(client, for: .setWatches) != nil)
-        #expect(server.machine.watches.entryCount == 5_000)
+        #expect(server.machine.connections.watches.entryCount == 5_000)
     }
 
     @Test("Lists that are copied into many nodes cannot make a transaction that others refuse")
@@ -90,7 +91,7 @@ struct OversizeTests {
         #expect(try server.perform(.exists(path: "/b0", watch: false), on: client).header.error == .noNode)
         // The digest foretells the tree again behind what was taken back.
         #expect(try server.perform(.create("/c"), on: client).header.error == .ok)
-        #expect(server.machine.statistics.digestMismatches == 0)
+        #expect(server.machine.metrics.digestMismatches == 0)
         #expect(server.log.allSatisfy { Proposal($0).body.count <= server.machine.options.sizes.transactionBytes })
     }
 
@@ -123,7 +124,7 @@ struct OversizeTests {
         }
         #expect(left == ["zookeeper"])
         #expect(try server.perform(.create("/next"), on: other).header.error == .ok)
-        #expect(server.machine.statistics.digestMismatches == 0)
+        #expect(server.machine.metrics.digestMismatches == 0)
     }
 
     @Test("An answer that is longer than one can be is refused in its place")
@@ -158,7 +159,7 @@ struct OversizeTests {
             _ = try server.perform(create(), on: client)
         }
         #expect(server.closed.isEmpty)
-        #expect(server.machine.statistics.digestMismatches == 0)
+        #expect(server.machine.metrics.digestMismatches == 0)
         let longest = server.log.map { Proposal($0).body.count }.max() ?? 0
         #expect(longest <= server.machine.options.sizes.transactionBytes)
         #expect(longest > 2_000)

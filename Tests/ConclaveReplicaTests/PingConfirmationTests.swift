@@ -1,8 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveReplica
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// A server says that it confirms pings where it does, and nowhere else.
 struct PingConfirmationTests {

@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 struct PipelineTests {
     @Test("Nothing is answered or shown before its receipt")
@@ -50,7 +51,7 @@ struct PipelineTests {
             case .reply(let fourth)? = try server.next(client, for: .getData)
         else { throw MachineHarness.HarnessError.noReply }
         #expect([third.header.xid, fourth.header.xid] == [second, last])
-        #expect(server.machine.outstandingRequests == 0)
+        #expect(server.machine.pipeline.count == 0)
     }
 
     @Test("Validation sees changes in flight")
@@ -96,7 +97,7 @@ struct PipelineTests {
         let zxids = server.log.map(\.header.zxid.rawValue)
         #expect(zxids == Array(1...Int64(zxids.count)))
         #expect(digests.count > 60)
-        #expect(server.machine.statistics.digestMismatches == 0)
+        #expect(server.machine.metrics.digestMismatches == 0)
     }
 
     @Test("A failed multi changes nothing and names the part that failed")

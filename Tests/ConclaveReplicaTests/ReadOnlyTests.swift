@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// What a server without a leader does for clients that have asked for it (ClientProtocol.md, section 12).
 struct ReadOnlyTests {
@@ -148,7 +149,7 @@ struct ReadOnlyTests {
         let (id, session) = try server.connect()
         server.change(to: .follower)
         #expect(server.reason(id) == .notServing)
-        #expect(server.pair.learner.machine.localSessionCount == 0)
+        #expect(server.pair.learner.machine.sessions.local.count == 0)
         #expect(try server.pair.reattach(session).answer?.session == SessionID.none)
         let (other, writer) = try server.pair.connect()
         #expect(writer.readOnly == false)

@@ -1,11 +1,12 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// Whole servers of an ensemble, with a network and disks that take no time.
 ///
@@ -41,10 +42,10 @@ struct ReplicaRing {
     private var deaf: Set<ServerID> = []
     private var mute: Set<ServerID> = []
     private var delayed: [(LinkAction, ServerID)] = []
-    /// Chores of all servers that wait; `nil` if they are done at once.
-    private var waitingChores: [(StorageOrder, Int)]?
+    /// Background jobs of all servers that wait; `nil` if they are done at once.
+    private var waitingBackgroundJobs: [(StorageRequest, Int)]?
     /// What disks that stand still have been ordered.
-    private var waitingOrders: [ServerID: [StorageOrder]] = [:]
+    private var waitingOrders: [ServerID: [StorageRequest]] = [:]
     private var disks: [StoragePerformer<SimulatedDisk>] = []
     /// Connections that a server does not read at the moment, with what has come on them.
     private var unread: [LinkID: [UInt8]] = [:]
@@ -131,10 +132,10 @@ struct ReplicaRing {
 
     /// The tree in a server's memory gets a value that no transaction has written.
     mutating func spoilTree(of id: ServerID) {
-        var (tree, effects) = (nodes[Self.index(id)].server.tree, TreeEffects())
+        var (tree, effects) = (nodes[Self.index(id)].tree, TreeEffects())
         let header = TransactionHeader(session: .none, cxid: 0, zxid: tree.lastProcessed, timeMilliseconds: 0)
         tree.apply(Transaction(header: header, change: .setData(path: "/1", data: [9], version: 7)), effects: &effects)
-        nodes[Self.index(id)].server.replace(tree)
+        nodes[Self.index(id)].handle(.stored(.reloaded(tree, [])), at: moment)
     }
 
     /// A server hears nothing, or is not heard, or both: then it hangs, as far as the others can tell.
@@ -153,19 +154,19 @@ struct ReplicaRing {
     /// Time passes, and no server runs.
     mutating func freeze(milliseconds: Int64) { now = now.advanced(byMilliseconds: milliseconds) }
 
-    mutating func holdChores() { waitingChores = [] }
+    mutating func holdBackgroundJobs() { waitingBackgroundJobs = [] }
 
     /// - Returns: how many had waited.
-    mutating func resumeChores() -> Int {
-        let chores = waitingChores.take() ?? []
-        for (order, index) in chores { store(order, at: index) }
+    mutating func resumeBackgroundJobs() -> Int {
+        let backgroundJobs = waitingBackgroundJobs.take() ?? []
+        for (order, index) in backgroundJobs { store(order, at: index) }
         settle()
-        return chores.count
+        return backgroundJobs.count
     }
 
     /// Who leads in the newest epoch.
     var leader: ServerID? {
-        nodes.filter { $0.server.role == .leader }.max { $0.currentEpoch < $1.currentEpoch }?.options.myID
+        nodes.filter { $0.servingRole == .leader }.max { $0.currentEpoch < $1.currentEpoch }?.options.myID
     }
 
     mutating func files(_ id: ServerID, beginning: String) throws -> [String] {
@@ -212,8 +213,8 @@ struct ReplicaRing {
                 })
         }
         (nodes[index], disks[index]) = try Self.start(
-            on: disks[index].store.disk, storage, old.options, old.server.options, list ?? old.configuration,
-            .participant, moment, old.rules)
+            on: disks[index].store.disk, storage, old.options, old.inspector.options, list ?? old.configuration,
+            .participant, moment, old.member.storage.rules)
         nodes[index].handle(.start, at: moment)
         settle()
     }
@@ -236,7 +237,7 @@ struct ReplicaRing {
         }
     }
 
-    func role(_ id: ServerID) -> ServingRole { nodes[Self.index(id)].server.role }
+    func role(_ id: ServerID) -> ServingRole { nodes[Self.index(id)].servingRole }
 
     /// Where followers serve observers, if they are to.
     static let observerPort = 7
@@ -252,22 +253,16 @@ struct ReplicaRing {
         while true {
             var isQuiet = true
             for index in nodes.indices {
-                nodes[index].turn(at: moment)
-                for action in nodes[index].takeActions() {
-                    isQuiet = false
-                    perform(action, of: nodes[index].options.myID)
+                nodes[index].handle(.turn, at: moment)
+                var output = ReplicaOutput()
+                nodes[index].takeOutput(into: &output, endsTurn: true)
+                if !output.isEmpty { isQuiet = false }
+                for action in output.actions { perform(action, of: nodes[index].options.myID) }
+                for case .close(let id, let reason) in output.clients { closed[id] = reason }
+                for id in output.flushable {
+                    nodes[index].flush(id) { bytes, _ in received[id, default: FrameDecoder()].append(bytes.span) }
                 }
-                for action in nodes[index].server.takeActions() {
-                    if case .close(let id, let reason) = action { closed[id] = reason }
-                }
-                for id in nodes[index].server.takeFlushable() {
-                    isQuiet = false
-                    nodes[index].server.takeOutput(of: id) { received[id, default: FrameDecoder()].append($0) }
-                }
-                while let order = nodes[index].nextOrder() {
-                    isQuiet = false
-                    store(order, at: index)
-                }
+                for request in output.storage { store(request, at: index) }
             }
             if isQuiet { return }
         }
@@ -329,9 +324,9 @@ struct ReplicaRing {
         }
     }
 
-    private mutating func store(_ order: StorageOrder, at index: Int) {
+    private mutating func store(_ order: StorageRequest, at index: Int) {
         let id = nodes[index].options.myID
-        if order.isChore, waitingChores != nil { return waitingChores!.append((order, index)) }
+        if order.isBackground, waitingBackgroundJobs != nil { return waitingBackgroundJobs!.append((order, index)) }
         guard waitingOrders[id] == nil else { return waitingOrders[id]!.append(order) }
         do {
             guard let report = try disks[index].perform(order) else { return }
@@ -372,7 +367,7 @@ struct ReplicaRing {
         for (number, request) in requests.enumerated() {
             writer.writeRequestFrame(xid: xid + Int32(number), request)
         }
-        nodes[Self.index(id)].server.received(writer.bytes.span, on: connection, at: moment)
+        nodes[Self.index(id)].received(writer.bytes.span, on: connection, at: moment)
         settle()
     }
 
@@ -397,7 +392,7 @@ struct ReplicaRing {
     }
 
     /// Whether a server shows a node.
-    func shows(_ name: Int, at id: ServerID) -> Bool { nodes[Self.index(id)].server.tree.find("/\(name)") != nil }
+    func shows(_ name: Int, at id: ServerID) -> Bool { nodes[Self.index(id)].tree.find("/\(name)") != nil }
 
     /// Whether a server reads nothing from its leader.
     func isPaused(_ id: ServerID) -> Bool {
@@ -411,13 +406,13 @@ struct ReplicaRing {
         var connection = ConnectionID(rawValue: 0)
         // Each server counts for itself, and connections are told apart by their numbers here.
         repeat {
-            if connection.rawValue > 0 { nodes[index].server.connectionClosed(connection, at: moment) }
-            connection = nodes[index].server.connectionOpened(
+            if connection.rawValue > 0 { nodes[index].handle(.closed, on: connection, at: moment) }
+            connection = nodes[index].connectionOpened(
                 peer: "127.0.0.1:4000", peerAddress: "127.0.0.1", at: moment)
         } while received[connection] != nil
         var writer = ByteWriter()
         writer.writeConnectFrame(request)
-        nodes[index].server.received(writer.bytes.span, on: connection, at: moment)
+        nodes[index].received(writer.bytes.span, on: connection, at: moment)
         settle()
         return (connection, try welcome(connection))
     }

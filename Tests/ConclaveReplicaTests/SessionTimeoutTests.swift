@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// A client is told the timeout of the replicated session, whatever the limits of the server that it talks to.
 struct SessionTimeoutTests {

@@ -11,7 +11,7 @@ struct SlowDiskTests {
         var ring = try ReplicaRing(
             3 + observers, apart: false, observers: observers, ensemble: { $0.diskBacklogBytes = 16 << 10 })
         ring.advance(milliseconds: 1_000)
-        let leader = ServerID(rawValue: Int64(try #require(ring.nodes.firstIndex { $0.server.role == .leader })) + 1)
+        let leader = ServerID(rawValue: Int64(try #require(ring.nodes.firstIndex { $0.servingRole == .leader })) + 1)
         return (ring, leader)
     }
 
@@ -22,7 +22,7 @@ struct SlowDiskTests {
     }
 
     private static func waiting(_ ring: ReplicaRing, _ id: ServerID) -> Int {
-        ring.nodes[Int(id.rawValue) - 1].disk.bytes
+        ring.nodes[Int(id.rawValue) - 1].backlogBytes
     }
 
     @Test(
@@ -155,7 +155,7 @@ struct SlowDiskTests {
         // At this moment nobody can know that the disk will go on standing still: 4 has the highest number left.
         ring.cut(5)
         ring.advance(milliseconds: 800)
-        #expect(ring.nodes.allSatisfy { $0.server.role != .leader || $0.options.myID == 5 })
+        #expect(ring.nodes.allSatisfy { $0.servingRole != .leader || $0.options.myID == 5 })
         ring.advance(milliseconds: 4_000)
         #expect(ring.role(3) == .leader && ring.role(1) == .follower && ring.role(4) == .none)
         ring.resumeDisk(4)

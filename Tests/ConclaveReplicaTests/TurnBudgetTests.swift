@@ -1,7 +1,8 @@
 import ConclaveCore
-import ConclaveReplica
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 /// Expensive requests share the loop. A turn has room for five reads of the large node.
 struct TurnBudgetTests {

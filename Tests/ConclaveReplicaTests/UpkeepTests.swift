@@ -42,17 +42,17 @@ struct UpkeepTests {
     }
 
     @Test("Writes go on while snapshots and the history for a follower that is back take their time")
-    mutating func chores() throws {
+    mutating func backgroundJobs() throws {
         let away: ServerID = leader == 1 ? 2 : 1
         ring.cut(away)
         ring.create(1...20, on: client, at: leader)
-        ring.holdChores()
+        ring.holdBackgroundJobs()
         ring.heal()
         ring.advance(milliseconds: 3_000)
         overwrite(20)
         ring.create(21...21, on: client, at: leader)
         #expect(ring.shows(21, at: leader) && !ring.shows(1, at: away))
-        let waiting = ring.resumeChores()
+        let waiting = ring.resumeBackgroundJobs()
         #expect(waiting == 3 && ring.shows(21, at: away))
     }
 }

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveReplica
 import ConclaveSystem
 import Foundation
 import Synchronization
@@ -20,7 +21,7 @@ struct ReserveTests {
 
     @Test("A warning is given at once, and then every ten seconds for all that came after it")
     func rareWarning() {
-        var warning = RareWarning()
+        var warning = LogRateLimiter.rare
         let start = Instant(milliseconds: 5)
         #expect(warning.happened(now: start) == 1)
         #expect(warning.happened(3, now: start) == nil)

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveWire
+import WireFixtures
 
 @testable import ConclaveSession
 

@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveWire
 import Testing
+import WireFixtures
 
 @Suite struct RequestTests {
     @Test("Requests go out in call order with growing numbers, and answers find their callers")

@@ -67,7 +67,8 @@ import Testing
         var copied = LogBatch()
         for zxid in Int64(1)...5 {
             made.append(History.transaction(Zxid(rawValue: zxid)))
-            copied.append(encoded: made.bytes[made.lastTransaction], zxid: Zxid(rawValue: zxid))
+            let body = Array(made.bytes[made.lastTransaction])
+            copied.append(encoded: body.span, zxid: Zxid(rawValue: zxid))
         }
         #expect(made.bytes == copied.bytes)
         #expect(copied.count == 5)

@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 import Foundation
+import WireFixtures
 
 /// Files captured from the reference.
 enum Vectors {

@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 import Testing
+import WireFixtures
 
 /// What captured messages say: a codec that mixes up two fields both ways gives the same bytes and would not be found
 /// out by comparing them.

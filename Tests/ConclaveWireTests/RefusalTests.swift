@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 import Testing
+import WireFixtures
 
 /// What decoders must not accept, and what they must put up with.
 struct RefusalTests {

@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 import Testing
+import WireFixtures
 
 /// Random values go out and come back the same.
 struct RoundTripTests {
@@ -27,11 +28,12 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Whether a request can be read is found out as by reading it", arguments: seeds)
+    @Test("A write is read in place exactly if it can be decoded", arguments: seeds)
     func readable(seed: UInt64) {
         var generator = Generator(seed: seed)
         for kind in 0..<Generator.requestKinds {
             let request = generator.request(kind: kind)
+            guard request.operation.isPartOfMulti || [.multi, .setACL].contains(request.operation) else { continue }
             let body = Array(written { $0.writeRequestFrame(xid: 1, request) }[12...])
             var bodies = (0...body.count).map { Array(body.prefix($0)) }
             for index in body.indices {
@@ -41,7 +43,8 @@ struct RoundTripTests {
             for body in bodies {
                 var reader = ByteReader(body)
                 let isReadable = (try? ClientRequest.decode(request.operation, from: &reader)) != nil
-                #expect(ClientRequest.isReadable(request.operation, ByteReader(body)) == isReadable, "\(request)")
+                let isRead = (try? WriteRequest.forEach(in: request.operation, ByteReader(body)) { _ in }) != nil
+                #expect(isRead == isReadable, "\(request)")
             }
         }
     }
@@ -92,6 +95,29 @@ struct RoundTripTests {
                 #expect(try TransactionCodec.decode(&reader) == transaction)
                 #expect(reader.isAtEnd)
                 if round == 0 { try Handling.flipped(.transaction("kind \(kind)", bytes), masks: [0xFF]) }
+            }
+        }
+    }
+
+    @Test("Bytes are a proposal exactly if they can be decoded, and then no reading of it traps", arguments: seeds)
+    func proposals(seed: UInt64) {
+        var generator = Generator(seed: seed)
+        for kind in 0..<Generator.changeKinds {
+            let whole = Proposal(generator.transaction(kind: kind)).body
+            for index in whole.indices.prefix(200) {
+                var changed = whole
+                changed[index] = generator.blob().first ?? 0
+                for body in [changed, Array(whole[..<index])] {
+                    var reader = ByteReader(body)
+                    let (decoded, proposal) = (try? TransactionCodec.decode(&reader), try? Proposal(body: body))
+                    #expect(proposal?.transaction == decoded)
+                    guard let proposal, !proposal.changesSession else { continue }
+                    var hasError = false
+                    let digest = proposal.forEachRecord { record, _ in hasError = hasError || record.operation == .error
+                    }
+                    #expect(digest == decoded?.digest)
+                    #expect(proposal.isFailedMulti == (hasError && proposal.operation == .multi))
+                }
             }
         }
     }

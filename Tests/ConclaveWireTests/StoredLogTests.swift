@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 import Testing
+import WireFixtures
 
 /// The captured log, entry by entry.
 struct StoredLogTests {

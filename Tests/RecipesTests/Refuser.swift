@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 import Synchronization
+import WireFixtures
 
 /// Sits in a ``Relay`` and has one request of a client refused for good, and all others of its kind: the server gets
 /// something harmless in its place, and the client an error.

@@ -12,9 +12,6 @@ import Testing
         "ConclaveServer.ServerConfiguration": .init(properties: 56, "Public API, with a property for each key."),
         "ConclaveStorage.Store": .init(lines: 1_500, "Log, snapshots and recovery keep one directory consistent."),
         "ConclaveTree.DataTree": .init(lines: 1_400, "Reads, apply and snapshots work on the same node storage."),
-
-        "ConclaveReplica.ReplicaMachine": .init(properties: 63, lines: 1_850, "Not split into owners."),
-        "ConclaveReplica.ServerMachine": .init(properties: 44, lines: 2_450, "Not split into owners."),
     ]
 
     @Test("Types stay small")

@@ -8,8 +8,11 @@ import ConclaveWire
 private struct SampleServer {
     var replica: ReplicaMachine
     var performer: StoragePerformer<MemoryDisk>
+    var output = ReplicaOutput()
     let connection: ConnectionID
     let moment = Moment(Instant(milliseconds: 1_000_000), WallTime(milliseconds: 1_700_000_000_000))
+    /// Stands in for the log's thread, if there is one: it is of a later epoch, and so covers every transaction.
+    private var receipt: DurableReceipt?
     private(set) var sentBytes = 0
 
     init() throws {
@@ -20,7 +23,7 @@ private struct SampleServer {
         replica = ReplicaMachine(alone: server, now: moment.now)
         performer = StoragePerformer(store, for: replica)
         replica.handle(.start, at: moment)
-        connection = replica.server.connectionOpened(
+        connection = replica.connectionOpened(
             peer: "127.0.0.1:4000", peerAddress: "127.0.0.1", at: moment)
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -36,18 +39,26 @@ private struct SampleServer {
 
     /// One turn of a server's loop: bytes in, log, receipt, bytes out.
     mutating func deliver(_ bytes: [UInt8]) throws {
-        replica.server.received(bytes.span, on: connection, at: moment)
-        replica.turn(at: moment)
-        while let order = replica.nextOrder() {
-            if let report = try performer.perform(order) { replica.handle(.stored(report), at: moment) }
-        }
-        _ = replica.takeActions()
-        _ = replica.server.takeActions()
-        for id in replica.server.takeFlushable() {
-            var count = 0
-            replica.server.takeOutput(of: id) { count += $0.count }
-            sentBytes += count
-        }
+        replica.received(bytes.span, on: connection, at: moment)
+        replica.handle(.turn, at: moment)
+        repeat {
+            output.removeAll()
+            replica.takeOutput(into: &output, endsTurn: true)
+            for request in output.storage {
+                if let report = try perform(request) { replica.handle(.stored(report), at: moment) }
+            }
+            for id in output.flushable { replica.flush(id) { bytes, _ in sentBytes += bytes.count } }
+        } while !output.storage.isEmpty
+    }
+
+    /// From now on only the work of the loop's thread is done.
+    mutating func stopLogging() throws {
+        receipt = try performer.store.append(LogBatch([Proposal(.sampleSet(Zxid(epoch: 1, counter: 1)))]))
+    }
+
+    private mutating func perform(_ request: StorageRequest) throws -> StorageReport? {
+        guard let receipt else { return try performer.perform(request) }
+        return .appended(receipt, isSnapshotDue: false, replay: 0)
     }
 }
 
@@ -69,12 +80,26 @@ let serverCases: [MicroCase] = [
     serverCase(
         "server-set-64", "setData among 64 of one turn", .setData(path: "/bench", data: Sample.value, version: -1),
         at: 64),
+    serverCase(
+        "server-loop-set-64", "the same without the log's thread",
+        .setData(path: "/bench", data: Sample.value, version: -1),
+        at: 64, writesLog: false),
+    serverCase(
+        "server-multi-8", "ten sets in a multi, among 8 of one turn",
+        .multi(Array(repeating: .setData(path: "/bench", data: Sample.value, version: -1), count: 10)), at: 8),
+    serverCase(
+        "server-create-64", "a sequential create among 64 of one turn",
+        .create(CreateRequest(path: "/bench/lock-", data: [], acl: .open, mode: .ephemeralSequential, wantsStat: true)),
+        at: 64),
 ]
 
-private func serverCase(_ name: String, _ text: String, _ request: ClientRequest, at once: Int) -> MicroCase {
+private func serverCase(_ name: String, _ text: String, _ request: ClientRequest, at once: Int, writesLog: Bool = true)
+    -> MicroCase
+{
     let turns = max(8, 256 / once)
     return MicroCase(name, text, operations: turns * once) {
         var server = try SampleServer()
+        if !writesLog { try server.stopLogging() }
         let bytes = [UInt8]((0..<once).map { _ in Sample.frame(request) }.joined())
         return {
             let before = server.sentBytes

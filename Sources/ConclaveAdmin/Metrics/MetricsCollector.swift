@@ -113,22 +113,22 @@ final class MetricsCollector {
     private var counters: [Metric] {
         let (counted, statistics) = (context.server.metrics, context.server.statistics)
         return [
-            Metric("digest_mismatches_count", .counter(statistics.digestMismatches)),
+            Metric("digest_mismatches_count", .counter(counted.digestMismatches)),
             Metric("stale_sessions_expired", .counter(statistics.sessionsExpired)),
             Metric("looking_count", .counter(counted.searches)),
             Metric("proposal_count", .counter(counted.proposals)),
             Metric("commit_count", .counter(counted.quorums.count)),
             Metric("diff_count", .counter(counted.sentDifferences)),
             Metric("snap_count", .counter(counted.sentSnapshots)),
-            Metric("connection_request_count", .counter(counted.connectRequests)),
-            Metric("connection_rejected", .counter(counted.rejectedConnections)),
-            Metric("connection_drop_count", .counter(context.server.load.endedConnections)),
-            Metric("connection_revalidate_count", .counter(counted.returningSessions)),
+            Metric("connection_request_count", .counter(statistics.connectRequests)),
+            Metric("connection_rejected", .counter(statistics.rejectedConnections)),
+            Metric("connection_drop_count", .counter(statistics.openedConnections - statistics.connections)),
+            Metric("connection_revalidate_count", .counter(statistics.returningSessions)),
             Metric("revalidate_count", .counter(counted.revalidations)),
-            Metric("sessionless_connections_expired", .counter(counted.silentConnections)),
-            Metric("bytes_received_count", .counter(counted.receivedBytes)),
-            Metric("response_bytes", .counter(counted.responseBytes)),
-            Metric("watch_bytes", .counter(counted.eventBytes)),
+            Metric("sessionless_connections_expired", .counter(statistics.silentConnections)),
+            Metric("bytes_received_count", .counter(statistics.receivedBytes)),
+            Metric("response_bytes", .counter(statistics.responseBytes)),
+            Metric("watch_bytes", .counter(statistics.eventBytes)),
             // Such an error ends the server.
             Metric("unrecoverable_error_count", .counter(0)),
         ]
@@ -161,7 +161,7 @@ final class MetricsCollector {
         var metrics = [
             Metric("auth_failed_count", .gauge(context.server.statistics.authenticationFailures)),
             Metric("outstanding_tls_handshake", .gauge(security.handshakes.outstanding)),
-            Metric("unsuccessful_handshake", .counter(context.server.metrics.failedHandshakes)),
+            Metric("unsuccessful_handshake", .counter(context.server.statistics.failedHandshakes)),
             Metric("tls_handshake_exceeded", .counter(security.handshakes.evicted)),
         ]
         for kind in TLSDeadline.Kind.allCases {

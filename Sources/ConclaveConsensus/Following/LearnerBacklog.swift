@@ -44,14 +44,14 @@ struct LearnerBacklog: Sendable {
 
     /// Takes a proposal that is logged at once.
     mutating func append(_ proposal: Proposal, isAcknowledged: Bool) {
-        let entry = Entry(zxid: proposal.zxid, bytes: proposal.body.count, isAcknowledged: isAcknowledged)
+        let entry = Entry(zxid: proposal.zxid, bytes: proposal.byteCount, isAcknowledged: isAcknowledged)
         enter(entry)
         logged(entry)
     }
 
     /// Takes a proposal that is logged later, or never if its commit comes first.
     mutating func hold(_ proposal: Proposal, isAcknowledged: Bool) {
-        enter(Entry(zxid: proposal.zxid, bytes: proposal.body.count, isAcknowledged: isAcknowledged))
+        enter(Entry(zxid: proposal.zxid, bytes: proposal.byteCount, isAcknowledged: isAcknowledged))
         held.append(proposal)
     }
 

@@ -46,7 +46,7 @@ extension LearnerMachine {
         guard backlog.isNext(proposal.zxid), Int64(proposal.zxid.epoch) <= epoch else {
             return end("server \(leader) sent transaction \(proposal.zxid) out of order, after \(backlog.received)")
         }
-        if case .reconfigure(_, let data, _) = proposal.transaction.change {
+        if proposal.operation == .reconfig, case .reconfigure(_, let data, _) = proposal.transaction.change {
             if let reason = membership.propose(data, at: proposal.zxid, into: &actions) { return end(reason) }
         }
         if memoryIsStale {

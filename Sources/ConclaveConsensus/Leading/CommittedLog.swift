@@ -47,9 +47,9 @@ package struct CommittedLog: Sendable {
         guard last.isFollowed(by: proposal.zxid) else { return removeAll(after: proposal.zxid) }
         last = proposal.zxid
         entries.append(proposal)
-        byteCount += proposal.body.count
+        byteCount += proposal.byteCount
         while entries.count > countLimit || byteCount > byteLimit, let oldest = entries.popFirst() {
-            byteCount -= oldest.body.count
+            byteCount -= oldest.byteCount
             floor = oldest.zxid
         }
     }
@@ -60,7 +60,7 @@ package struct CommittedLog: Sendable {
             removeAll(after: zxid)
         } else {
             while let newest = entries.last, newest.zxid > zxid, let dropped = entries.popLast() {
-                byteCount -= dropped.body.count
+                byteCount -= dropped.byteCount
             }
             last = entries.last?.zxid ?? floor
             // The cut is where the history ends, so nothing between it and the last entry exists.

@@ -66,8 +66,8 @@ extension LeaderMachine {
             // A quorum has acknowledged a proposal that was made after they came.
             if hasSyncs { answerSyncs(askedThrough: .distantFuture) }
             guard let first = tracker.commitFirst() else { break }
-            step.count(bytes: first.body.count)
-            window.arrived(first.body.count, now: now)
+            step.count(bytes: first.byteCount)
+            window.arrived(first.byteCount, now: now)
             history.append(first)
             if first.zxid == change {
                 flush(&batch, now: now)

@@ -97,12 +97,12 @@ struct LearnerSet: Sendable {
         while start < proposals.count {
             var (end, bytes) = (start, 0)
             while end < proposals.count, bytes < Self.joinedBytes {
-                bytes += proposals[end].body.count + QuorumPacket.minimumBytes
+                bytes += proposals[end].byteCount + QuorumPacket.minimumBytes
                 end += 1
             }
             proposalPackets.reset(expecting: bytes)
             for proposal in proposals[start..<end] {
-                QuorumPacket.encode(.proposal, zxid: proposal.zxid, data: proposal.body, into: &proposalPackets)
+                proposal.encode(as: .proposal, into: &proposalPackets)
             }
             for slot in indices where learners[slot].takesTraffic && !learners[slot].isObserver {
                 learners[slot].sentProposal(proposals[start].zxid, now: now)
@@ -151,7 +151,7 @@ struct LearnerSet: Sendable {
                 let data = Activation(leader: leader, body: proposal.body).data
                 QuorumPacket.encode(.informAndActivate, zxid: proposal.zxid, data: data, into: &informs)
             } else {
-                QuorumPacket.encode(.inform, zxid: proposal.zxid, data: proposal.body, into: &informs)
+                proposal.encode(as: .inform, into: &informs)
             }
         }
         for slot in indices where learners[slot].takesTraffic {
@@ -201,6 +201,6 @@ struct CommitBatch {
 
     mutating func add(_ proposal: Proposal) {
         (last, count) = (proposal.zxid, count + 1)
-        if hasObservers { QuorumPacket.encode(.inform, zxid: proposal.zxid, data: proposal.body, into: &informs) }
+        if hasObservers { proposal.encode(as: .inform, into: &informs) }
     }
 }

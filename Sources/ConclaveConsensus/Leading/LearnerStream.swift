@@ -53,7 +53,7 @@ struct LearnerStream: Sendable {
         var byteCount: Int {
             switch self {
             case .packet(let bytes), .newLeader(let bytes): bytes.count
-            case .committed(let proposal): proposal.body.count + 2 * QuorumPacket.minimumBytes
+            case .committed(let proposal): proposal.byteCount + 2 * QuorumPacket.minimumBytes
             }
         }
     }
@@ -259,7 +259,7 @@ struct LearnerStream: Sendable {
     }
 
     private static func encodeCommitted(_ proposal: Proposal, into writer: inout ByteWriter) {
-        QuorumPacket.encode(.proposal, zxid: proposal.zxid, data: proposal.body, into: &writer)
+        proposal.encode(as: .proposal, into: &writer)
         QuorumPacket.encode(.commit, zxid: proposal.zxid, into: &writer)
     }
 }

@@ -25,7 +25,7 @@ package struct ByteReader: Sendable {
     }
 
     @inlinable
-    package var remaining: Int { end - offset }
+    package var remaining: Int { end &- offset }
 
     @inlinable
     package var isAtEnd: Bool { offset == end }
@@ -41,20 +41,22 @@ package struct ByteReader: Sendable {
     @inlinable
     package mutating func readBool() throws(DecodingError) -> Bool { try readByte() != 0 }
 
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func readInt32() throws(DecodingError) -> Int32 {
         guard remaining >= 4 else { throw .cut }
-        defer { offset += 4 }
+        defer { offset &+= 4 }
         // SAFETY: The guard above and the initialiser's check keep the four bytes inside the array.
-        return Int32(bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Int32.self))
+        return Int32(
+            bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Int32.self))
     }
 
     @inlinable
     package mutating func readInt64() throws(DecodingError) -> Int64 {
         guard remaining >= 8 else { throw .cut }
-        defer { offset += 8 }
+        defer { offset &+= 8 }
         // SAFETY: The guard above and the initialiser's check keep the eight bytes inside the array.
-        return Int64(bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: Int64.self))
+        return Int64(
+            bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: Int64.self))
     }
 
     @inlinable
@@ -64,7 +66,7 @@ package struct ByteReader: Sendable {
     }
 
     /// Where a buffer or string lies within `bytes`; `nil` for null (length -1).
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func readRange() throws(DecodingError) -> Range<Int>? {
         let length = try readInt32()
         guard length >= 0 else {

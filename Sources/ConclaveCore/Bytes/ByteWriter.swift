@@ -22,15 +22,41 @@ package struct ByteWriter: Sendable {
     package mutating func writeBool(_ value: Bool) { bytes.append(value ? 1 : 0) }
 
     @inlinable
-    package mutating func writeInt32(_ value: Int32) {
-        // SAFETY: The pointer does not leave the closure.
-        unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe bytes.append(contentsOf: $0) }
-    }
+    package mutating func writeInt32(_ value: Int32) { writeWords(value.bigEndian) }
 
     @inlinable
-    package mutating func writeInt64(_ value: Int64) {
-        // SAFETY: The pointer does not leave the closure.
-        unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe bytes.append(contentsOf: $0) }
+    package mutating func writeInt64(_ value: Int64) { writeWords(value.bigEndian) }
+
+    /// The memory of a number, or of a tuple of numbers without padding. Cost: one look at the buffer's room.
+    @inlinable
+    package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words) {
+        bytes.append(addingCapacity: MemoryLayout<Words>.size) { room in
+            // SAFETY: The room has exactly the size of the words, which fill it.
+            unsafe room.withUnsafeMutableBufferPointer { buffer, count in
+                // SAFETY: The words fit, and the store needs no alignment.
+                unsafe UnsafeMutableRawBufferPointer(buffer).storeBytes(of: words, as: Words.self)
+                count = buffer.count
+            }
+        }
+    }
+
+    /// The same, and then some bytes.
+    @inlinable
+    package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words, then tail: Span<UInt8>) {
+        let size = MemoryLayout<Words>.size
+        bytes.append(addingCapacity: size + tail.count) { room in
+            // SAFETY: The room has exactly the size of words and tail, which fill it. No pointer leaves its closure.
+            unsafe room.withUnsafeMutableBufferPointer { buffer, count in
+                // SAFETY: The words fit, and the store needs no alignment.
+                unsafe UnsafeMutableRawBufferPointer(buffer).storeBytes(of: words, as: Words.self)
+                // SAFETY: The pointer does not leave the closure.
+                unsafe tail.withUnsafeBufferPointer {
+                    // SAFETY: What follows the words is as long as the tail.
+                    _ = unsafe buffer.extracting(size...).initialize(fromContentsOf: $0)
+                }
+                count = buffer.count
+            }
+        }
     }
 
     /// Bytes without a length.
@@ -41,14 +67,12 @@ package struct ByteWriter: Sendable {
     @inlinable
     package mutating func writeBuffer(_ value: [UInt8]?) {
         guard let value else { return writeInt32(-1) }
-        writeInt32(Int32(value.count))
-        bytes.append(contentsOf: value)
+        writeWords(Int32(value.count).bigEndian, then: value.span)
     }
 
     @inlinable
     package mutating func writeBuffer(_ value: ArraySlice<UInt8>) {
-        writeInt32(Int32(value.count))
-        bytes.append(contentsOf: value)
+        writeWords(Int32(value.count).bigEndian, then: value.span)
     }
 
     @inlinable
@@ -58,7 +82,9 @@ package struct ByteWriter: Sendable {
     }
 
     @inlinable
-    package mutating func writePath(_ value: NodePath) { writeBuffer(value.utf8[...]) }
+    package mutating func writePath(_ value: NodePath) {
+        writeWords(Int32(value.utf8.count).bigEndian, then: value.utf8.span)
+    }
 
     /// Writes a place holder for a length and returns where it is; see ``closeLength(at:)``.
     @inlinable
@@ -70,11 +96,13 @@ package struct ByteWriter: Sendable {
     /// Fills in the length of everything written since ``openLength()`` returned `start`.
     @inlinable
     package mutating func closeLength(at start: Int) {
-        let length = UInt32(bytes.count - start)
-        bytes[start - 4] = UInt8(truncatingIfNeeded: length >> 24)
-        bytes[start - 3] = UInt8(truncatingIfNeeded: length >> 16)
-        bytes[start - 2] = UInt8(truncatingIfNeeded: length >> 8)
-        bytes[start - 1] = UInt8(truncatingIfNeeded: length)
+        precondition(start >= 4 && start <= bytes.count, "no length was opened there")
+        let length = UInt32(bytes.count - start).bigEndian
+        // SAFETY: The pointer does not leave the closure.
+        unsafe bytes.withUnsafeMutableBytes {
+            // SAFETY: The precondition keeps the four bytes inside the array.
+            unsafe $0.storeBytes(of: length, toByteOffset: start - 4, as: UInt32.self)
+        }
     }
 
     /// Drops everything written after `count` bytes.

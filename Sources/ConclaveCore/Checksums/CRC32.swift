@@ -2,75 +2,85 @@
 ///
 /// 32 bytes a step by tables. Source: Kounavis, Berry: A Systematic Approach to Building High Performance Software-Based
 /// CRC Generators (2005), "slicing".
+@usableFromInline
 package struct CRC32: Equatable, Sendable {
-    private var state: UInt32 = 0xFFFF_FFFF
+    @usableFromInline var state: UInt32
 
-    package init() {}
+    @inlinable
+    package init() { state = 0xFFFF_FFFF }
 
     /// Goes on where another computation had the given value.
+    @inlinable
     package init(resuming value: UInt32) { state = ~value }
 
+    @inlinable
     package var value: UInt32 { ~state }
 
     package mutating func update(_ bytes: Span<UInt8>) {
         let tables = Self.tables.span
-        var crc = state
-        var index = 0
+        var (crc, index) = (state, 0)
+        /// What four bytes add, which lie so far after the index.
+        @inline(__always)
+        func four(at offset: Int, after crc: UInt32 = 0, before following: Int) -> UInt32 {
+            @inline(__always)
+            func one(_ lane: Int) -> UInt32 {
+                // SAFETY: The loops below ask only for bytes that their conditions have found to be there.
+                let byte = unsafe bytes[unchecked: index &+ offset &+ lane]
+                return Self.share(
+                    byte ^ UInt8(truncatingIfNeeded: crc &>> (8 &* lane)), before: following &+ 3 &- lane, tables)
+            }
+            return one(0) ^ one(1) ^ one(2) ^ one(3)
+        }
         while bytes.count &- index >= 32 {
-            crc = Self.step(
-                crc,
-                (
-                    bytes.word(at: index), bytes.word(at: index &+ 8), bytes.word(at: index &+ 16),
-                    bytes.word(at: index &+ 24)
-                ), tables)
+            // Only the first four wait for the step before.
+            var rest = four(at: 28, before: 0) ^ four(at: 24, before: 4) ^ four(at: 20, before: 8)
+            rest ^= four(at: 16, before: 12) ^ four(at: 12, before: 16) ^ four(at: 8, before: 20)
+            crc = rest ^ four(at: 4, before: 24) ^ four(at: 0, after: crc, before: 28)
             index &+= 32
         }
-        while bytes.count &- index >= 8 {
-            crc = Self.share(bytes.word(at: index) ^ UInt64(crc), before: 0, tables)
-            index &+= 8
+        while bytes.count &- index >= 4 {
+            crc = four(at: 0, after: crc, before: 0)
+            index &+= 4
         }
         while index < bytes.count {
-            crc = crc >> 8 ^ tables[Int(UInt8(truncatingIfNeeded: crc) ^ bytes[index])]
-            index += 1
+            crc = crc >> 8 ^ Self.share(UInt8(truncatingIfNeeded: crc) ^ bytes[index], before: 0, tables)
+            index &+= 1
         }
         state = crc
     }
 
-    /// Adds a node's stat as digests have it: 60 bytes.
+    /// Adds a node's stat as digests have it: 60 bytes, big-endian.
     package mutating func update(_ stat: StoredStat) {
-        func word(_ value: Int64) -> UInt64 { UInt64(bitPattern: value).byteSwapped }
-        func half(_ value: Int32) -> UInt64 { UInt64(UInt32(bitPattern: value).byteSwapped) }
         let tables = Self.tables.span
-        let first = Self.step(
-            state, (word(stat.czxid.rawValue), word(stat.mzxid.rawValue), word(stat.pzxid.rawValue), word(stat.ctime)),
-            tables)
-        // Zeros add nothing, and these two mostly are.
-        let owner = stat.owner == 0 ? 0 : Self.share(word(stat.owner), before: 0, tables)
-        let aversion = stat.aversion == 0 ? 0 : Self.share(half(stat.aversion) &<< 32, before: 8, tables)
-        let versions = Self.share(half(stat.version) | half(stat.childCreates) &<< 32, before: 12, tables)
-        state = owner ^ aversion ^ versions ^ Self.share(word(stat.mtime) ^ UInt64(first), before: 20, tables)
-    }
-
-    /// Only the first of the four words waits for the step before.
-    @inline(__always)
-    private static func step(_ crc: UInt32, _ words: (UInt64, UInt64, UInt64, UInt64), _ tables: Span<UInt32>) -> UInt32
-    {
-        let rest =
-            share(words.3, before: 0, tables) ^ share(words.2, before: 8, tables) ^ share(words.1, before: 16, tables)
-        return rest ^ share(words.0 ^ UInt64(crc), before: 24, tables)
-    }
-
-    /// What eight bytes add to the checksum if so many follow them, 24 at the most.
-    @inline(__always)
-    private static func share(_ word: UInt64, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
-        var (result, lane, rest) = (UInt32(0), 0, Int(truncatingIfNeeded: word))
-        while lane < 8 {
-            // SAFETY: There are 32 tables of 256 entries. Callers pass 0...24 and `lane` is in 0...7, so the table is in 0...31.
-            result ^= unsafe tables[unchecked: (following &+ 7 &- lane) &* 256 &+ rest & 0xFF]
-            rest &>>= 8
-            lane &+= 1
+        /// Zeros add nothing, and most numbers of a stat begin with them.
+        @inline(__always)
+        func int(_ value: UInt32, before following: Int) -> UInt32 {
+            guard value != 0 else { return 0 }
+            let low =
+                Self.share(UInt8(truncatingIfNeeded: value), before: following, tables)
+                ^ Self.share(UInt8(truncatingIfNeeded: value >> 8), before: following + 1, tables)
+            guard value >> 16 != 0 else { return low }
+            return low ^ Self.share(UInt8(truncatingIfNeeded: value >> 16), before: following + 2, tables)
+                ^ Self.share(UInt8(truncatingIfNeeded: value >> 24), before: following + 3, tables)
         }
-        return result
+        @inline(__always)
+        func long(_ value: Int64, after crc: UInt32 = 0, before following: Int) -> UInt32 {
+            int(UInt32(truncatingIfNeeded: value >> 32) ^ crc.byteSwapped, before: following + 4)
+                ^ int(UInt32(truncatingIfNeeded: value), before: following)
+        }
+        var crc = long(stat.czxid.rawValue, after: state, before: 24) ^ long(stat.mzxid.rawValue, before: 16)
+        crc ^= long(stat.pzxid.rawValue, before: 8) ^ long(stat.ctime, before: 0)
+        crc = long(stat.mtime, after: crc, before: 20) ^ int(UInt32(bitPattern: stat.version), before: 16)
+        crc ^=
+            int(UInt32(bitPattern: stat.childCreates), before: 12) ^ int(UInt32(bitPattern: stat.aversion), before: 8)
+        state = crc ^ long(stat.owner, before: 0)
+    }
+
+    /// What a byte adds to the checksum if so many follow it.
+    @inline(__always)
+    private static func share(_ byte: UInt8, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
+        // SAFETY: There are 32 tables of 256 entries, and no caller has more than 31 bytes follow.
+        unsafe tables[unchecked: following &* 256 &+ Int(byte)]
     }
 
     private static let tables: [UInt32] = {

@@ -22,9 +22,11 @@ package struct RingBuffer<Element>: Sequence {
     /// The element `offset` places behind the first; the offset must be below `count`.
     @inlinable
     package subscript(offset: Int) -> Element {
-        precondition(offset >= 0 && offset < count, "element \(offset) of \(count)")
-        // Cannot be nil: the places from `head` on, `count` of them, are filled.
-        return slots[(head + offset) & (slots.count - 1)]!
+        @inline(__always) _read {
+            precondition(offset >= 0 && offset < count, "an element outside of its queue")
+            // Cannot be nil: the places from `head` on, `count` of them, are filled.
+            yield slots[(head &+ offset) & (slots.count &- 1)]!
+        }
     }
 
     @inlinable
@@ -42,15 +44,6 @@ package struct RingBuffer<Element>: Sequence {
         head = (head + 1) & (slots.count - 1)
         count -= 1
         return element
-    }
-
-    /// Makes an element the first.
-    @inlinable
-    package mutating func prepend(_ element: consuming Element) {
-        if count == slots.count { grow() }
-        head = (head - 1) & (slots.count - 1)
-        slots[head] = element
-        count += 1
     }
 
     /// Takes out the first element if it is the one that is meant.

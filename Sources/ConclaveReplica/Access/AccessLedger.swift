@@ -29,8 +29,8 @@ package struct AccessRefusal: Sendable {
 /// Decides which refusals are written down. Strangers can cause any number, and must not push the rest out of a log.
 struct AccessLedger: Sendable {
     private struct Budget: Sendable {
-        var second = NoteBudget()
-        var minute = NoteBudget(100, perMilliseconds: 60_000)
+        var second = LogRateLimiter()
+        var minute = LogRateLimiter(100, perMilliseconds: 60_000)
         var leftOut = 0
     }
 
@@ -47,37 +47,5 @@ struct AccessLedger: Sendable {
         }
         let leftOut = exchange(&budget.leftOut, with: 0)
         return refusal.reason + (leftOut == 0 ? "" : " (refusals before this one that are not logged: \(leftOut))")
-    }
-}
-
-/// Every port reports its logins and its refusals here.
-extension ServerMachine {
-    /// Counts a refusal, and writes it to the log and the audit log at a bounded rate.
-    package mutating func refused(_ refusal: AccessRefusal, at moment: Moment) {
-        advance(to: moment)
-        refused(refusal, session: nil)
-    }
-
-    /// Somebody has proven an identity.
-    ///
-    /// - Parameter identities: its address first.
-    package mutating func admitted(_ identities: [Identity], at port: AccessPort, session: SessionID? = nil) {
-        guard options.access.audits else { return }
-        audit.entries.append(AuditEntry(loginOf: identities, at: port, session: session, refusedFor: nil))
-    }
-
-    mutating func refused(_ refusal: AccessRefusal, session: SessionID?) {
-        if refusal.isOfHandshake { metrics.failedHandshakes += 1 } else { statistics.authenticationFailures += 1 }
-        guard let reason = accessNotes.ledger.reason(for: refusal, now: now) else { return }
-        let whom =
-            switch refusal.port {
-            case .client: refusal.peer
-            case .admin: "\(refusal.peer) at the admin port"
-            case .election, .quorum, .observers: "a server at \(refusal.peer)"
-            }
-        note(.warning, "refused \(whom): \(reason.visible())", .authenticationFailed)
-        guard options.access.audits else { return }
-        let address = Identity(scheme: Scheme.ip.rawValue, id: refusal.address)
-        audit.entries.append(AuditEntry(loginOf: [address], at: refusal.port, session: session, refusedFor: reason))
     }
 }

@@ -17,7 +17,7 @@ package struct AccessOptions: Sendable {
     package var hasSecurePort = false
     /// Who gets in by DIGEST-MD5.
     package var logins: [Login] = []
-    /// Whether somebody asks for ``ServerMachine/takeKerberosTokens()``.
+    /// Whether somebody performs ``ServerAction/judgeKerberos(_:_:)``.
     package var acceptsKerberos = false
     /// Users of SASL who may do everything.
     package var superUsers: [String] = []
@@ -26,10 +26,15 @@ package struct AccessOptions: Sendable {
     /// Random bytes of which the challenges are made.
     package var secret: [UInt8] = []
     package var openNodes = OpenNodes.allow
-    /// Whether somebody asks for ``ServerMachine/takeAuditEntries()``.
+    /// Whether somebody writes ``ReplicaOutput/audit``.
     package var audits = false
 
     package init() {}
+
+    /// Whether one of them is an identity that the server demands, or it demands none.
+    func admits(_ identities: [Identity]) -> Bool {
+        requiredSchemes.isEmpty || identities.contains { requiredSchemes.contains(Scheme(rawValue: $0.scheme)) }
+    }
 
     /// What a proven id makes of somebody, at any port.
     func identities(_ scheme: Scheme, _ id: String) -> [Identity] {

@@ -12,10 +12,15 @@ struct AuditTrail: Sendable {
 
     /// Every write in flight, in the order of each connection. Clients choose their numbers, so those tell nothing.
     private var asked: [ConnectionID: RingBuffer<Asked>] = [:]
-    var entries: [AuditEntry] = []
+    private var entries: [AuditEntry] = []
+
+    mutating func append(_ entry: AuditEntry) { entries.append(entry) }
+
+    mutating func takeEntries(into taken: inout [AuditEntry]) { entries.move(to: &taken) }
 
     mutating func began(_ request: ClientRequest?, on connection: ClientConnection) {
-        let write = Asked(session: connection.session ?? .none, identities: connection.identities, request: request)
+        let write = Asked(
+            session: connection.session ?? .none, identities: connection.credentials.identities, request: request)
         asked[connection.id, default: RingBuffer()].append(write)
     }
 
@@ -32,7 +37,8 @@ struct AuditTrail: Sendable {
 
     /// A write has been refused without a transaction.
     mutating func refused(_ request: ClientRequest, on connection: ClientConnection) {
-        let write = Asked(session: connection.session ?? .none, identities: connection.identities, request: request)
+        let write = Asked(
+            session: connection.session ?? .none, identities: connection.credentials.identities, request: request)
         add(request, of: write, nil, .failure)
     }
 
@@ -82,13 +88,5 @@ struct AuditTrail: Sendable {
         }
         (entry.session, entry.identities) = (write.session, write.identities)
         entries.append(entry)
-    }
-}
-
-extension ServerMachine {
-    /// What is to be written to the audit log, since the last call.
-    package mutating func takeAuditEntries() -> [AuditEntry] {
-        defer { audit.entries = [] }
-        return audit.entries
     }
 }

@@ -24,8 +24,3 @@ package struct PeerAdmission: Sendable {
             + Set(hosts).sorted().joined(separator: " or ")
     }
 }
-
-extension ReplicaMachine {
-    /// The servers of the configuration in force, and of one that is proposed.
-    package var listedMembers: [EnsembleMember] { configuration.members + (pendingConfiguration?.members ?? []) }
-}

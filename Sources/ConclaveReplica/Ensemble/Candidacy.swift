@@ -1,15 +1,26 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveWire
 
-/// Whether a server stands for election, and how patient it is while a role begins.
+/// Whether a server stands for election, which role it takes next, and how patient it is while a role begins.
 ///
 /// Each attempt that fails after a while doubles the patience, until the server serves again. So where every disk or link is
 /// slower than the time-outs, a leader is still found.
 struct Candidacy: Sendable {
+    /// Who leads next by the word of the leader that a change of the ensemble has removed.
+    var designated: ServerID?
+    /// What the election has decided. It waits for storage and for the end of the lease.
+    private(set) var decision: (leader: ServerID, state: PeerState)?
+    /// The end of the lease that it has given to a leader. Until then it takes no other role.
+    private var boundUntil: Instant
+    /// Whom it followed until its role ended.
+    private var lostLeader: ServerID?
+    /// How many servers it has tried to follow since it last served.
+    private var dials = 0
     /// It votes for others only, in the election that is under way.
-    var standsAside = false
+    private var standsAside = false
     /// It does so until then in any case, because it has failed as a leader or its tree is wrong.
-    var asideUntil = Instant.start
+    private var asideUntil = Instant.start
     /// When the election gave it the role that it does not serve in yet.
     private(set) var attemptSince: Instant?
     private var failures = 0
@@ -18,8 +29,13 @@ struct Candidacy: Sendable {
 
     private let firstPatienceMilliseconds: Int64
     private let longestPatienceMilliseconds: Int64
+    private let leaseMilliseconds: Int64
+    private let hasHeartbeats: Bool
 
-    init(_ options: EnsembleOptions) {
+    init(_ options: EnsembleOptions, now: Instant) {
+        (leaseMilliseconds, hasHeartbeats) = (options.leaseMilliseconds, options.leaderTimeoutMilliseconds > 0)
+        // It may have given a lease just before it was started again.
+        boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
         // Busy disks may take half a second.
         let timeout = options.leaderTimeoutMilliseconds
         firstPatienceMilliseconds = timeout > 0 ? timeout : max(500, options.tickMilliseconds / 2)
@@ -38,12 +54,46 @@ struct Candidacy: Sendable {
         return 1 << min(unreached.count, 5)
     }
 
-    mutating func elected(now: Instant) { attemptSince = now }
+    func nextDeadline(now: Instant) -> Instant {
+        min(
+            decision != nil && now < boundUntil ? boundUntil : .distantFuture,
+            standsAside && now < asideUntil ? asideUntil : .distantFuture)
+    }
 
-    mutating func served() { (attemptSince, failures, unreached) = (nil, 0, nil) }
+    /// Whether it has stood aside for long enough, and nobody else was elected.
+    func mayStandAgain(now: Instant) -> Bool { standsAside && decision == nil && now >= asideUntil }
+
+    /// - Parameter isDiskSlow: it could not begin to lead soon.
+    mutating func enterElection(isDiskSlow: Bool, now: Instant) -> (lostLeader: ServerID?, standsAside: Bool) {
+        (designated, standsAside) = (nil, isDiskSlow || now < asideUntil)
+        return (lostLeader.take(), standsAside)
+    }
+
+    mutating func elected(_ leader: ServerID, _ state: PeerState, now: Instant) {
+        (decision, attemptSince) = ((leader, state), now)
+    }
+
+    /// `nil` while a lease binds this server.
+    mutating func takeDecision(now: Instant) -> (leader: ServerID, state: PeerState)? {
+        now >= boundUntil ? decision.take() : nil
+    }
+
+    mutating func dropDecision() { decision = nil }
+
+    mutating func grantLease(now: Instant) { boundUntil = now.advanced(byMilliseconds: leaseMilliseconds) }
+
+    /// - Returns: how many dials came before this one.
+    mutating func countDial() -> Int {
+        defer { dials += 1 }
+        return dials
+    }
+
+    mutating func served() { (attemptSince, failures, unreached, dials) = (nil, 0, nil, 0) }
 
     /// A role has ended, or was not taken.
-    mutating func ended(unreached leader: ServerID? = nil, now: Instant) {
+    mutating func ended(following followed: ServerID? = nil, hasReached: Bool = true, now: Instant) {
+        (decision, lostLeader) = (nil, followed)
+        let leader = hasReached ? nil : followed
         guard let since = attemptSince.take() else { return }
         // More patience opens no port.
         if leader == nil, now.milliseconds(since: since) >= firstPatienceMilliseconds / 2 {
@@ -51,6 +101,13 @@ struct Candidacy: Sendable {
         }
         unreached = leader.map { ($0, unreached?.leader == $0 ? (unreached?.count ?? 0) + 1 : 1) }
     }
+
+    /// It was elected and has not got to lead.
+    mutating func gaveWay(roundTripMilliseconds: Int64, now: Instant) {
+        if hasHeartbeats { standAside(roundTripMilliseconds: roundTripMilliseconds, now: now) }
+    }
+
+    mutating func standAside(until end: Instant) { asideUntil = end }
 
     /// For long enough that the others can elect one of themselves.
     mutating func standAside(roundTripMilliseconds: Int64, now: Instant) {

@@ -7,8 +7,8 @@ import ConclaveWire
 struct Lineage: Sendable {
     /// What the disk has been told; `nil` before that.
     private var saved: HistoryRecord?
-    var record = HistoryRecord(.unnamed, .ensemble, met: nil)
-    private(set) var committed = Zxid.zero
+    private var record = HistoryRecord(.unnamed, .ensemble, met: nil)
+    private var committed = Zxid.zero
     private var noted = Zxid.zero
     private var nextNote = Instant.start
     private var random = SeededRandom(seed: 0)
@@ -18,9 +18,9 @@ struct Lineage: Sendable {
     /// The leader whose tree has last taken the place of all files. A wrong digest is its mistake from then on.
     private(set) var donor: ServerID?
     /// As it was found at the start.
-    private(set) var stored = StoredLineage()
+    private var stored = StoredLineage()
 
-    var alarm = RivalAlarm()
+    private(set) var alarm = RivalAlarm()
 
     private static let noteGapMilliseconds: Int64 = 1_000
 
@@ -61,10 +61,57 @@ struct Lineage: Sendable {
     /// The record, if the disk has another.
     mutating func takeUnsaved() -> HistoryRecord? { exchange(&saved, with: record) == record ? nil : record }
 
-    mutating func newID() -> HistoryID { HistoryID(random: random.next()) }
+    var claim: HistoryClaim {
+        get { record.claim }
+        set { record.claim = newValue }
+    }
+
+    /// Takes over whom the election has met.
+    mutating func greeted(with greeting: HistoryGreeting) { record.met = greeting.met }
+
+    /// - Parameter epoch: in which this server is the only voter; `nil` if there are others.
+    mutating func votes(aloneIn epoch: Int64?) {
+        (record.company, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
+    }
+
+    /// Makes it a history of its own.
+    mutating func rename(inEpoch epoch: Int64? = nil) {
+        (record.claim, record.epoch) = (.settled(HistoryID(random: random.next())), epoch ?? record.epoch)
+    }
+
+    func own(digest: Int64?) -> OwnHistory {
+        OwnHistory(
+            claim, trail: record.trail, committed: committed, wasAlone: record.company == .alone, digest: digest,
+            isWrong: isWrong)
+    }
 
     mutating func naming(digest: Int64?) -> HistoryNaming {
         HistoryNaming(record.claim, trail: record.trail, digest: digest, random: &random)
+    }
+
+    // MARK: Other histories
+
+    /// - Returns: what to tell the operator, now and then.
+    mutating func met(_ id: HistoryID, of other: ServerID, isInTheWay: Bool, now: Instant) -> ServerEvent? {
+        guard alarm.met(id, of: other, isInTheWay: isInTheWay, now: now), let own = claim.settledID else { return nil }
+        return ServerEvent(
+            .warning,
+            "cluster id mismatch: server \(other) has history \(id), and this one \(own): they do not vote together, and both keep their files"
+        )
+    }
+
+    /// For a server without a leader: what to tell the operator, now and then.
+    mutating func alert(now: Instant) -> ServerEvent? {
+        guard now >= alarm.nextCall else { return nil }
+        alarm.called(now: now)
+        guard let (other, id) = alarm.rival, let own = claim.settledID else { return nil }
+        return ServerEvent(
+            .error,
+            "has no leader: its history is \(own), and that of server \(other) is \(id). Start the servers that are down. "
+                + "To go on with \(id), stop this server, run this and start it: \(stored.commandToGiveUp(own)). "
+                + "To go on with \(own), leave this server running, stop all of other histories, move their files aside "
+                + "in the same way, make an empty file \(FileName.acceptLoss) in their dataDir, and start them",
+            .cannotHeal)
     }
 
     // MARK: What is certain

@@ -28,15 +28,3 @@ package struct ProposalSizes: Equatable, Sendable {
         maximum = max(maximum, bytes)
     }
 }
-
-extension ReplicaMachine {
-    /// `nil` for a server that stands alone.
-    package var report: ReplicaReport? {
-        guard phase != .alone else { return nil }
-        return ReplicaReport(
-            myID: options.myID, role: elector.machine.role, phase: phase,
-            leader: leaderID, configuration: configuration, options: options, leading: leader?.report,
-            syncedObservers: relay?.report.syncedObservers,
-            proposalSizes: proposalSizes)
-    }
-}

@@ -20,11 +20,11 @@ struct RivalAlarm: Sendable {
             rival = (server, id)
         }
         guard now >= nextWarning else { return false }
-        nextWarning = now.advanced(byMilliseconds: Healing.callGapMilliseconds)
+        nextWarning = now.advanced(byMilliseconds: Healing.alertGapMilliseconds)
         return true
     }
 
-    mutating func called(now: Instant) { nextCall = now.advanced(byMilliseconds: Healing.callGapMilliseconds) }
+    mutating func called(now: Instant) { nextCall = now.advanced(byMilliseconds: Healing.alertGapMilliseconds) }
 
     /// The server serves with a quorum.
     mutating func clear() { (rival, nextCall) = (nil, .distantFuture) }

@@ -25,7 +25,7 @@ package struct AdminCaller: Sendable {
 
     /// Whether it has an identity that the server demands, or needs none.
     package func isAdmitted(_ options: ServerOptions) -> Bool {
-        options.access.requiredSchemes.isEmpty || options.access.requiredSchemes.contains(where: has)
+        options.access.admits(identities)
     }
 
     /// Takes `digest USER:PASSWORD`, `sasl USER:PASSWORD`, `x509` or `ip`.

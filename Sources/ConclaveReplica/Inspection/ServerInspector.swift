@@ -15,52 +15,143 @@ package struct ServerInspector {
 
     fileprivate let replica: ReplicaMachine
 
-    package var role: ServingRole { replica.server.role }
-    package var options: ServerOptions { replica.server.options }
-    package var tree: DataTree { replica.server.tree }
+    private var server: ServerMachine { _read { yield replica.member.server } }
+
+    package var role: ServingRole { server.role }
+    package var options: ServerOptions { server.options }
+    package var tree: DataTree { server.tree }
     /// A watcher is the raw value of a ``ConnectionID``.
-    package var watches: WatchTable { replica.server.watches }
-    package var statistics: ServerStatistics { replica.server.statistics }
-    package var metrics: ServerMetrics { replica.server.metrics }
+    package var watches: WatchTable { server.connections.watches }
+    package var statistics: ServerStatistics { server.connections.statistics }
+    package var metrics: ServerMetrics { server.metrics }
 
     /// Requests that wait for their commit, and the share of connect requests that the throttle refuses.
-    package var load: (outstanding: Int, localSessions: Int, endedConnections: Int, dropChance: Double) {
-        let server = replica.server
-        return (server.outstandingRequests, server.localSessionCount, server.endedConnections, server.dropChance)
+    package var load: (outstanding: Int, localSessions: Int, dropChance: Double) {
+        (server.pipeline.count, server.sessions.local.count, server.handshake.throttle.dropChance)
     }
 
     /// `nil` for a standalone server.
-    package var ensemble: ReplicaReport? { replica.report }
-    package var learners: [LearnerReport] { replica.learnerReports }
+    package var ensemble: ReplicaReport? {
+        guard replica.phase != .alone else { return nil }
+        let leading = replica.role.leading?.value
+        return ReplicaReport(
+            myID: replica.options.myID, role: replica.member.elector.machine.role, phase: replica.phase,
+            leader: replica.leaderID, configuration: replica.configuration, options: replica.options,
+            leading: leading?.hub.machine.report,
+            syncedObservers: replica.role.learning?.value.relay?.machine.report.syncedObservers,
+            proposalSizes: leading?.proposalSizes ?? ProposalSizes())
+    }
+
+    /// The servers that learn from this one.
+    package var learners: [LearnerReport] {
+        (replica.role.leading?.value.hub ?? replica.role.learning?.value.relay)?.machine.learnerReports ?? []
+    }
+
     /// The id of the history, if it has one.
     package var history: String? { replica.historyID?.description }
     package var snapshot: SnapshotState {
-        replica.lacksRoom ? .lacksRoom : replica.hasSnapshotUnderWay ? .underWay : .idle
+        let snapshots = replica.member.snapshots
+        return snapshots.notBefore > replica.member.now
+            ? .lacksRoom : snapshots.isRunning || snapshots.isDue ? .underWay : .idle
     }
 
     /// Every open connection, oldest first.
-    package func connections() -> [ConnectionReport] { replica.server.connectionReports() }
+    package func connections() -> [ConnectionReport] {
+        let table = server.connections
+        return table.openSlots.map { slot in
+            let connection = table[slot]
+            return ConnectionReport(
+                id: connection.id, peer: connection.peer, session: connection.session,
+                sessionTimeoutMilliseconds: connection.sessionTimeoutMilliseconds, established: connection.established,
+                outstanding: connection.order.outstanding, statistics: connection.statistics,
+                interest: connection.isReadingPaused ? 0 : 1, isEncrypted: connection.credentials.isEncrypted)
+        }
+    }
 
     /// `local` is `nil` on a server that makes no local sessions.
     package func expiries() -> (global: Expiries, local: Expiries?) {
-        let server = replica.server
-        return (server.sessionExpiries(), server.makesLocalSessions ? server.localSessionExpiries() : nil)
+        func sorted(_ sessions: [SessionID], by expiry: SessionExpiry) -> Expiries {
+            Dictionary(grouping: sessions, by: expiry.end(of:)).compactMap { end, ending in end.map { ($0, ending) } }
+                .sorted { $0.deadline < $1.deadline }
+        }
+        let (sessions, local) = (server.sessions, server.sessions.local.expiry)
+        return (
+            sorted(tree.sessions.keys.sorted(), by: sessions.expiry),
+            sessions.makesLocalSessions ? sorted(local.sessions, by: local) : nil
+        )
     }
 
     /// At most `limit` sessions, sorted. For display only: which ones they are depends on hashes.
     package func sessions(limit: Int) -> ArraySlice<SessionID> {
-        replica.server.someSessions(limit: limit).prefix(limit)
+        Set(server.connections.sessions.prefix(limit)).union(tree.sessions.keys.prefix(limit)).sorted().prefix(limit)
     }
 
     /// `nil` if there is no such session.
-    package func report(of session: SessionID) -> SessionReport? { replica.server.report(of: session) }
+    package func report(of session: SessionID) -> SessionReport? {
+        let here = server.connections.slot(of: session).map { server.connections[$0] }
+        guard let timeout = tree.sessions[session] ?? here?.sessionTimeoutMilliseconds else { return nil }
+        return SessionReport(
+            timeoutMilliseconds: timeout,
+            connection: here.map { ($0.peer, $0.established, $0.statistics.received, $0.credentials.identities) })
+    }
 }
 
 @available(*, unavailable)
 extension ServerInspector: Sendable {}
 
+/// What operators may ask about one connection.
+package struct ConnectionReport: Sendable {
+    package let id: ConnectionID
+    /// Address and port.
+    package let peer: String
+    /// `nil` before a session exists.
+    package let session: SessionID?
+    package let sessionTimeoutMilliseconds: Int32
+    package let established: WallTime
+    package let outstanding: Int
+    package let statistics: ConnectionStatistics
+    /// Which readiness the connection waits for: 1 to read, 4 to write.
+    package let interest: Int
+    package let isEncrypted: Bool
+}
+
+/// What the console is told about a session.
+package struct SessionReport: Sendable {
+    package let timeoutMilliseconds: Int32
+    /// `nil` if it is not connected to this server.
+    package let connection: (peer: String, since: WallTime, requests: Int64, identities: [Identity])?
+}
+
+/// What drivers and the simulator's judges may read.
 extension ReplicaMachine {
     package var inspector: ServerInspector { ServerInspector(replica: self) }
+
+    package var options: EnsembleOptions { member.options }
+    package var phase: Phase { role.phase }
+    package var servingRole: ServingRole { member.server.role }
+    package var tree: DataTree { _read { yield member.server.tree } }
+    package var currentEpoch: Int64 { member.log.currentEpoch }
+    /// Who leads, as far as this server knows.
+    package var leaderID: ServerID? { phase == .leading ? options.myID : role.learning?.value.machine.leader }
+    /// `nil` until a quorum has agreed on one.
+    package var historyID: HistoryID? { member.lineage.claim.settledID }
+    package var isHealing: Bool { member.isHealing }
+
+    /// See ``Membership``.
+    package var configuration: EnsembleConfiguration { member.membership.configuration }
+    package var listedMembers: [EnsembleMember] { member.membership.members }
+    package var isJoining: Bool { member.membership.isJoining }
+
+    /// What was applied when the server last began to serve clients, and when it last stopped.
+    package var served: (from: Zxid, through: Zxid) { member.server.served }
+    /// All work for clients so far, as a ``TurnBudget`` estimates it.
+    package var workNanoseconds: Int { member.server.connections.budget.total }
+    /// What the transactions take in memory that wait for the disk.
+    package var backlogBytes: Int { member.storage.backlog.bytes }
+    /// What is decided about the history and not yet requested of storage.
+    package var waitingStepCount: Int { member.storage.waitingCount }
+
+    package func waitingStep(_ index: Int) -> StorageStep { member.storage.waitingStep(index) }
 }
 
 extension ReplicaReport {

@@ -17,15 +17,7 @@ package struct ServerMetrics: Sendable {
     package private(set) var followerSyncs = Histogram()
     package private(set) var observerSyncs = Histogram()
 
-    package internal(set) var receivedBytes = 0
-    package internal(set) var responseBytes = 0
-    package private(set) var eventBytes = 0
-    package private(set) var connectRequests = 0
-    package private(set) var returningSessions = 0
-    package var rejectedConnections = 0
-    /// At any port.
-    package var failedHandshakes = 0
-    package private(set) var silentConnections = 0
+    package internal(set) var digestMismatches: Int64 = 0
     package private(set) var applied: Int64 = 0
     package internal(set) var proposals = 0
     package internal(set) var revalidations = 0
@@ -40,22 +32,6 @@ package struct ServerMetrics: Sendable {
 
     package init() {}
 
-    // MARK: Clients
-
-    mutating func connectRequested(with session: SessionID) {
-        connectRequests += 1
-        if session != .none { returningSessions += 1 }
-    }
-
-    mutating func dropped(_ reason: DropReason) {
-        if reason == .noSessionInTime { silentConnections += 1 }
-        if reason == .tooManyConnect { rejectedConnections += 1 }
-        if case .sessionLimit = reason { rejectedConnections += 1 }
-    }
-
-    /// Length, reply header, kind, state and the length of the path take 32 bytes.
-    mutating func eventSent(_ path: NodePath) { eventBytes &+= 32 + path.utf8.count }
-
     // MARK: Transactions
 
     mutating func arrived(_ header: TransactionHeader, as role: ServingRole, at wall: WallTime) {
@@ -63,10 +39,15 @@ package struct ServerMetrics: Sendable {
         if role.isLearning { arrivals.record(fromMilliseconds: header.timeMilliseconds, to: wall) }
     }
 
-    mutating func applied(_ header: TransactionHeader, digest: Int64, as role: ServingRole, at wall: WallTime) {
+    @inline(__always)
+    mutating func applied(
+        _ header: TransactionHeader, digest: @autoclosure () -> Int64, as role: ServingRole, at wall: WallTime
+    ) {
         applied &+= 1
         if role == .leader { quorums.record(fromMilliseconds: header.timeMilliseconds, to: wall) }
-        guard header.zxid.rawValue.isMultiple(of: Self.digestDistance), digest != 0 else { return }
+        guard header.zxid.rawValue.isMultiple(of: Self.digestDistance), case let digest = digest(), digest != 0 else {
+            return
+        }
         if digests.count == Self.digestLimit { _ = digests.popFirst() }
         digests.append((header.zxid, TreeDigest(value: digest)))
     }
@@ -96,11 +77,4 @@ package struct ServerMetrics: Sendable {
     mutating func synchronised(_ link: LinkID) {
         if !snapshotTakers.contains(link) { sentDifferences += 1 }
     }
-}
-
-extension ServerMachine {
-    /// Connections that have ended, whoever ended them.
-    package var endedConnections: Int { Int(connectionSerial) - statistics.connections }
-    /// The share of connect requests that the throttle refuses at the moment.
-    package var dropChance: Double { throttle.dropChance }
 }

@@ -3,250 +3,419 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Turns requests into transactions: checks them against the tree and the changes in flight, and says what the tree will be.
+/// Turns requests into transactions: checks them against the tree and the changes in flight, and encodes what the tree will be.
 ///
-/// A transaction that leaves here can be applied by every replica without looking at anything again.
+/// Paths and values go from the request's bytes straight into the transaction's. A transaction that leaves here can be applied by
+/// every replica without looking at anything again. The order of the checks fixes which code is answered when several apply
+/// (ClientProtocol.md, section 7).
 struct Preparer: Sendable {
-    /// Who asks.
-    struct Requester {
-        var session: SessionID
-        var cxid: Int32
-        var identities: [Identity]
+    /// What the reply needs and the transaction does not tell; see ``PendingWrite``.
+    struct Outcome {
+        var oversize: SizeRefusal?
+        var createsWithStat: [Int]?
     }
 
-    /// A request that is refused; becomes an error transaction.
-    struct Refusal: Error {
-        var code: ZooKeeperError.Code
-        /// Set if it would have become too long a transaction.
-        var size: SizeRefusal?
+    private typealias Node = PendingChanges.Node
 
-        init(_ code: ZooKeeperError.Code) { self.code = code }
-
-        init(_ size: SizeRefusal) {
-            code = .badArguments
-            self.size = size
-        }
-    }
-
-    /// What will be answered once the transaction is applied.
-    enum Answer: Sendable {
-        case nothing
-        case failure(ZooKeeperError.Code)
-        /// The transaction would have been too long.
-        case oversize(SizeRefusal)
-        case path(NodePath)
-        case created(NodePath, Stat)
-        case stat(Stat)
-        case results([MultiResult])
-        /// The text of a configuration.
-        case configuration([UInt8], Stat)
-    }
-
-    let options: ServerOptions
-    var pending = PendingChanges()
-    /// Of a leader.
-    var ensemble: EnsembleView?
-    /// The zxid given out last.
-    private(set) var lastZxid: Zxid
-    /// The tree's digest after everything in flight.
-    private(set) var digest: Int64
-    private(set) var closingSessions: Set<SessionID> = []
-    /// What the transaction that is being made takes so far.
-    private var bytes = 0
-    /// Why the last one was refused, if it was for its length.
-    private var oversize: SizeRefusal?
-
-    init(options: ServerOptions, lastZxid: Zxid, digest: Int64) {
-        self.options = options
-        self.lastZxid = lastZxid
-        self.digest = digest
-    }
-
-    func isClosing(_ session: SessionID) -> Bool { closingSessions.contains(session) }
-
-    mutating func applied(through zxid: Zxid) { pending.applied(through: zxid) }
-
-    mutating func closed(_ session: SessionID) { closingSessions.remove(session) }
-
-    /// Makes the next transaction out of a client's write.
-    mutating func prepare(
-        _ request: ClientRequest, from requester: Requester, tree: borrowing DataTree, wall: WallTime
-    ) -> (Transaction, Answer) {
-        let header = nextHeader(requester, wall: wall)
-        bytes = TransactionCodec.headerBytes + TransactionCodec.digestBytes
-        do throws(Refusal) {
-            if isClosing(requester.session) { throw Refusal(.sessionExpired) }
-            let (change, answer) = try prepare(request, header: header, identities: requester.identities, tree: tree)
-            let isFailedMulti = if case .multi(let parts) = change { parts.contains(where: \.isError) } else { false }
-            return (finish(header, change, hasDigest: !isFailedMulti), answer)
-        } catch {
-            return (refuse(header, error.code), error.size.map { .oversize($0) } ?? .failure(error.code))
-        }
-    }
-
-    /// Takes room in the transaction that is being made, before anything has changed for it.
-    ///
-    /// Only what is copied into a transaction can make it longer than the request: the identities that stand for `auth` in a
-    /// list, once for each node.
-    mutating func take(_ bytes: Int) throws(Refusal) {
-        self.bytes += bytes + Self.partOverheadBytes
-        guard self.bytes > options.sizes.transactionBytes else { return }
-        let refusal = SizeRefusal(bytes: self.bytes, limit: options.sizes.transactionBytes)
-        oversize = refusal
-        throw Refusal(refusal)
-    }
-
-    /// More than there is around the path, data and list of any change: types, lengths, versions, a sequence number.
+    /// More than there is around the path, data and ACL of any change: types, lengths, versions, a sequence number.
     private static let partOverheadBytes = 48
+    private static let configurationPath: NodePath = "/zookeeper/config"
+    private static let builtIn: [NodePath] = [.root, "/zookeeper", "/zookeeper/quota", configurationPath]
 
-    mutating func takeOversize() -> SizeRefusal? {
-        guard oversize != nil else { return nil }
-        defer { oversize = nil }
-        return oversize
+    /// The time of day that transactions get.
+    var wall: WallTime
+    private let options: ServerOptions
+    private let schemes: [Scheme]
+    private var pending: PendingChanges
+    private var encoder = ProposalEncoder()
+    private var closingSessions: Set<SessionID> = []
+    /// Of a leader.
+    private var ensemble: EnsembleView?
+    /// Of the transaction that is being made, or was made last; and what that takes so far.
+    private var header: TransactionHeader
+    private var byteCount = 0
+
+    init(on tree: DataTree, _ options: ServerOptions, wall: WallTime) {
+        self.options = options
+        self.wall = wall
+        schemes = options.schemes
+        pending = PendingChanges(on: tree)
+        header = TransactionHeader(session: .none, cxid: 0, zxid: tree.lastProcessed, timeMilliseconds: 0)
     }
 
-    /// Makes an error transaction out of a write that could not even be decoded.
-    mutating func prepareFailure(
-        _ code: ZooKeeperError.Code, from requester: Requester, wall: WallTime
-    ) -> (Transaction, Answer) {
-        (refuse(nextHeader(requester, wall: wall), code), .failure(code))
+    /// The zxid given out last.
+    var lastZxid: Zxid { header.zxid }
+    var hasUnsealed: Bool { !encoder.isEmpty }
+    var isFull: Bool { encoder.isFull }
+
+    func isClosing(_ session: SessionID) -> Bool { !closingSessions.isEmpty && closingSessions.contains(session) }
+
+    /// Hands over the transactions that were made since the last call.
+    mutating func seal(into proposals: inout RingBuffer<Proposal>) { encoder.seal(into: &proposals) }
+
+    mutating func applied(_ proposal: Proposal) {
+        pending.applied(through: proposal.zxid)
+        if proposal.operation == .closeSession { closingSessions.remove(proposal.header.session) }
     }
 
-    mutating func prepareCreateSession(
-        _ session: SessionID, timeoutMilliseconds: Int32, wall: WallTime
-    ) -> Transaction {
-        let header = nextHeader(Requester(session: session, cxid: 0, identities: []), wall: wall)
-        return finish(header, .createSession(timeoutMilliseconds: timeoutMilliseconds), hasDigest: true)
+    mutating func setEnsemble(_ view: EnsembleView) {
+        let made = exchange(&ensemble, with: view)?.lastSeen
+        // A change that has been made may still wait to be proposed.
+        if let made, made.version > view.lastSeen.version { ensemble?.lastSeen = made }
     }
 
-    /// Ends a session; from here on its requests are refused.
-    mutating func prepareCloseSession(
-        _ session: SessionID, cxid: Int32, tree: borrowing DataTree, wall: WallTime
-    ) -> Transaction {
-        let header = nextHeader(Requester(session: session, cxid: cxid, identities: []), wall: wall)
-        let paths = pending.ephemerals(of: session, in: tree)
-        remove(paths, zxid: header.zxid, tree: tree)
-        closingSessions.insert(session)
-        let listed = paths.reduce(TransactionCodec.headerBytes + 2 * TransactionCodec.digestBytes) {
-            $0 + 4 + $1.utf8.count
+    // MARK: One transaction each
+
+    /// Makes a transaction of a client's write: an error if it is refused or malformed.
+    mutating func prepare(
+        _ operation: OperationCode, _ body: ByteReader, session: SessionID, cxid: Int32, _ identities: [Identity],
+        _ tree: DataTree
+    ) -> Outcome {
+        begin(session, cxid: cxid)
+        var outcome = Outcome()
+        do throws(Refusal) {
+            switch operation {
+            case .multi: outcome.createsWithStat = try prepareMulti(body, identities, tree)
+            case .closeSession: close(session, tree)
+            case .reconfig: try reconfigure(body, identities, tree)
+            // Only servers send it; the reference answers so whatever the body says.
+            case .deleteContainer: throw Refusal(.badArguments)
+            default:
+                var rest = body
+                guard let write = try? WriteRequest(operation, from: &rest) else { throw Refusal(.marshallingError) }
+                guard !isClosing(session) else { throw Refusal(.sessionExpired) }
+                encoder.begin(header, parts: nil)
+                try add(write, body.bytes.span, identities, tree)
+                encoder.end(digest: digest)
+            }
+        } catch {
+            encoder.append(Transaction(header: header, change: .error(code: error.code.rawValue)))
         }
+        let limit = options.sizes.transactionBytes
+        if byteCount > limit { outcome.oversize = SizeRefusal(bytes: byteCount, limit: limit) }
+        return outcome
+    }
+
+    mutating func refuse(_ code: ZooKeeperError.Code, session: SessionID, cxid: Int32) {
+        begin(session, cxid: cxid)
+        encoder.append(Transaction(header: header, change: .error(code: code.rawValue)))
+    }
+
+    mutating func createSession(_ session: SessionID, timeoutMilliseconds: Int32) {
+        begin(session, cxid: 0)
+        finish(.createSession(timeoutMilliseconds: timeoutMilliseconds))
+    }
+
+    /// From here on the session's requests are refused.
+    private mutating func close(_ session: SessionID, _ tree: DataTree) {
+        let paths = pending.ephemerals(of: session, in: tree)
+        for path in paths { remove(path, tree) }
+        closingSessions.insert(session)
+        let listed = paths.reduce(byteCount + TransactionCodec.digestBytes) { $0 + 4 + $1.utf8.count }
+        guard listed > options.sizes.transactionBytes else { return finish(.closeSession(paths: paths)) }
         // Every server knows which nodes a session owns. Without the list there can be no digest: Apache's would read that as
         // the list.
-        guard listed <= options.sizes.transactionBytes else {
-            return finish(header, .closeSession(paths: nil), hasDigest: false)
-        }
-        return finish(header, .closeSession(paths: paths), hasDigest: true)
+        encoder.append(Transaction(header: header, change: .closeSession(paths: nil)))
     }
 
-    /// Removes a container or TTL node that is still empty; `nil` if it is not to be removed after all.
-    mutating func prepareDeleteContainer(_ path: NodePath, tree: borrowing DataTree, wall: WallTime) -> Transaction? {
-        guard let node = pending.node(at: path, in: tree), node.childCount == 0 else { return nil }
+    /// Removes a container or TTL node that is still empty.
+    /// - Returns: `false` if it is not to be removed after all; there is no transaction then.
+    mutating func deleteContainer(_ path: NodePath, _ tree: DataTree) -> Bool {
+        guard let (_, node) = try? find(path.utf8.span, tree), node.childCount == 0 else { return false }
         switch NodeOwner(stored: node.stat.owner, extendedTypes: options.extendedTypes) {
         case .container, .timeToLive: break
-        case .persistent, .ephemeral: return nil
+        case .persistent, .ephemeral: return false
         }
-        let header = nextHeader(Requester(session: .none, cxid: 0, identities: []), wall: wall)
-        remove(path, zxid: header.zxid, tree: tree)
-        return finish(header, .deleteContainer(path: path), hasDigest: true)
-    }
-
-    // MARK: Shared by the operations
-
-    private mutating func nextHeader(_ requester: Requester, wall: WallTime) -> TransactionHeader {
-        // A standalone server has one epoch; its counter carries into the next rather than stopping (ZOOKEEPER-1277).
-        lastZxid = lastZxid.successor ?? Zxid(epoch: lastZxid.epoch &+ 1, counter: 1)
-        return TransactionHeader(
-            session: requester.session, cxid: requester.cxid, zxid: lastZxid, timeMilliseconds: wall.milliseconds)
-    }
-
-    private func finish(_ header: TransactionHeader, _ change: Change, hasDigest: Bool) -> Transaction {
-        let digest = options.digestEnabled && hasDigest ? TreeDigest(value: digest) : nil
-        return Transaction(header: header, change: change, digest: digest)
-    }
-
-    private func refuse(_ header: TransactionHeader, _ code: ZooKeeperError.Code) -> Transaction {
-        Transaction(header: header, change: .error(code: code.rawValue))
-    }
-
-    /// Records a node's next state and moves the tree's digest along.
-    mutating func update(
-        _ node: PendingChanges.Node, at path: NodePath, replacing old: UInt32?, tree: borrowing DataTree
-    ) {
-        var node = node
-        if options.digestEnabled, !path.isBelowZooKeeper {
-            if node.exists {
-                node.digest =
-                    switch node.data {
-                    case .bytes(let data): DataTree.nodeDigest(path: path, data: data, stat: node.stat)
-                    case .inTree(let index): tree.digest(of: index, with: node.stat)
-                    }
-                digest &+= Int64(node.digest)
-            }
-            if let old { digest &-= Int64(old) }
-        }
-        pending.record(node, at: path)
-    }
-
-    mutating func resetDigest(to value: Int64) { digest = value }
-
-    /// Removes a node and tells its parent.
-    mutating func remove(_ path: NodePath, zxid: Zxid, tree: borrowing DataTree) {
-        guard takeAway(path, zxid: zxid, tree: tree), let parent = path.parent else { return }
-        loseChildren(1, of: parent, zxid: zxid, tree: tree)
-    }
-
-    /// Removes nodes and tells each parent once: a session can own very many nodes in one place.
-    private mutating func remove(_ paths: [NodePath], zxid: Zxid, tree: borrowing DataTree) {
-        // The paths are sorted, so siblings mostly follow each other.
-        var run: (parent: NodePath, count: Int)?
-        for path in paths where takeAway(path, zxid: zxid, tree: tree) {
-            guard let parent = path.parent else { continue }
-            if let last = run, last.parent == parent {
-                run?.count += 1
-            } else {
-                if let run { loseChildren(run.count, of: run.parent, zxid: zxid, tree: tree) }
-                run = (parent, 1)
-            }
-        }
-        if let run { loseChildren(run.count, of: run.parent, zxid: zxid, tree: tree) }
-    }
-
-    /// - Returns: `false` if there is no such node.
-    private mutating func takeAway(_ path: NodePath, zxid: Zxid, tree: borrowing DataTree) -> Bool {
-        guard var node = pending.node(at: path, in: tree) else { return false }
-        node.exists = false
-        node.zxid = zxid
-        node.data = .bytes(nil)
-        update(node, at: path, replacing: node.digest, tree: tree)
+        begin(.none, cxid: 0)
+        remove(path, tree)
+        finish(.deleteContainer(path: path))
         return true
     }
 
-    private mutating func loseChildren(_ count: Int, of path: NodePath, zxid: Zxid, tree: borrowing DataTree) {
-        guard var parent = pending.node(at: path, in: tree) else { return }
-        parent.childCount -= count
-        parent.stat.pzxid = max(parent.stat.pzxid, zxid)
-        parent.zxid = zxid
-        update(parent, at: path, replacing: parent.digest, tree: tree)
+    /// All or nothing: every part sees those before it; the first that fails takes all of them back.
+    private mutating func prepareMulti(_ body: ByteReader, _ identities: [Identity], _ tree: DataTree) throws(Refusal)
+        -> [Int]?
+    {
+        guard let outline = WriteOutline(.multi, body) else { throw Refusal(.marshallingError) }
+        guard outline.parts <= options.multiLimit else { throw Refusal(.badArguments) }
+        guard !isClosing(header.session) else { throw Refusal(.sessionExpired) }
+        encoder.begin(header, parts: outline.parts)
+        pending.beginMulti()
+        var (done, failure) = (0, Refusal?.none)
+        // The outline has read the same bytes.
+        try? WriteRequest.forEach(in: .multi, body) { part in
+            guard failure == nil else { return }
+            do throws(Refusal) {
+                try add(part, body.bytes.span, identities, tree)
+                done += 1
+            } catch {
+                failure = error
+            }
+        }
+        guard let failure else {
+            pending.keepMulti()
+            encoder.end(digest: digest)
+            return outline.createsWithStat
+        }
+        pending.rollBackMulti()
+        encoder.discard()
+        let codes: [ZooKeeperError.Code] = (0..<outline.parts).map {
+            $0 < done ? .ok : $0 == done ? failure.code : .runtimeInconsistency
+        }
+        encoder.append(Transaction(header: header, change: .multi(codes.map { .error(code: $0.rawValue) })))
+        return nil
     }
 
-    func require(
-        _ permission: Permissions, on node: PendingChanges.Node, identities: [Identity]
+    private mutating func reconfigure(_ body: ByteReader, _ identities: [Identity], _ tree: DataTree) throws(Refusal) {
+        var body = body
+        guard
+            case .reconfig(let joining, let leaving, let members, let version)? = try? ClientRequest.decode(
+                .reconfig, from: &body)
+        else { throw Refusal(.marshallingError) }
+        guard !isClosing(header.session) else { throw Refusal(.sessionExpired) }
+        guard options.reconfigEnabled else { throw Refusal(.reconfigurationDisabled) }
+        // A standalone server has no ensemble to change.
+        guard let view = ensemble else { throw Refusal(.unimplemented) }
+        let wish = Reconfiguration(joining: joining, leaving: leaving, newMembers: members, expectedVersion: version)
+        let changed = try view.changed(by: wish, at: header.zxid, needsClientPorts: !options.access.hasSecurePort)
+        let (path, text) = (Self.configurationPath, Array(changed.text.utf8))
+        var (place, node) = try find(path.utf8.span, tree)
+        try require(.write, on: node, identities)
+        (node.stat.version, node.stat.mzxid, node.stat.mtime) = (-1, header.zxid, header.timeMilliseconds)
+        pending.setData(text.span, of: &node, at: path.utf8.span)
+        pending.record(node, at: place, by: header.zxid)
+        // Nobody may change it a second time before this one is committed.
+        ensemble?.lastSeen = changed
+        finish(.reconfigure(path: path, data: text, version: -1))
+    }
+
+    // MARK: One change each
+
+    /// Nothing has changed if it throws.
+    private mutating func add(
+        _ write: WriteRequest, _ bytes: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
     ) throws(Refusal) {
-        guard let acl = node.acl, !options.skipACL else { return }
+        let path = bytes.extracting(write.path)
+        switch write.operation {
+        case .setData: try setData(write, path, bytes, identities, tree)
+        case .delete: try delete(write, path, identities, tree)
+        case .setACL: try setACL(write, path, identities, tree)
+        case .check:
+            try validate(path)
+            let node = try find(path, tree).node
+            try require(.read, on: node, identities)
+            let version = try next(node.stat.version, expected: write.version)
+            try take(path.count)
+            encoder.add(ChangeRecord(.check, number: version), path: path, bytes)
+        default: try create(write, path, bytes, identities, tree)
+        }
+    }
+
+    private mutating func setData(
+        _ write: WriteRequest, _ path: Span<UInt8>, _ bytes: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
+    ) throws(Refusal) {
+        try validate(path)
+        var (place, node) = try find(path, tree)
+        try require(.write, on: node, identities)
+        let data = bytes.extracting(write.data ?? 0..<0)
+        try checkQuota(adding: data.count - node.dataBytes, nodes: 0, at: path, tree)
+        let version = try next(node.stat.version, expected: write.version)
+        try take(path.count + data.count)
+        (node.stat.version, node.stat.mzxid, node.stat.mtime) = (version, header.zxid, header.timeMilliseconds)
+        pending.setData(data, of: &node, at: path)
+        pending.record(node, at: place, by: header.zxid)
+        encoder.add(set: write, version: version, bytes)
+    }
+
+    private mutating func setACL(
+        _ write: WriteRequest, _ path: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
+    ) throws(Refusal) {
+        try validate(path)
+        let acl = try normalise(write.acl, identities)
+        var (place, node) = try find(path, tree)
+        try require(.admin, on: node, identities)
+        node.stat.aversion = try next(node.stat.aversion, expected: write.version)
+        try take(path.count + acl.storedBytes)
+        pending.setACL(acl, of: &node)
+        encoder.add(ChangeRecord(.setACL, number: node.stat.aversion), path: path, path, acl)
+        pending.record(node, at: place, by: header.zxid)
+    }
+
+    private mutating func delete(
+        _ write: WriteRequest, _ path: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
+    ) throws(Refusal) {
+        for own in Self.builtIn where own.utf8.span.hasSameBytes(as: path) { throw Refusal(.badArguments) }
+        let parent = try find(path.extracting(first: try parentLength(of: path)), tree)
+        try require(.delete, on: parent.node, identities)
+        let (place, node) = try find(path, tree)
+        guard write.version == -1 || write.version == node.stat.version else { throw Refusal(.badVersion) }
+        guard node.childCount == 0 else { throw Refusal(.notEmpty) }
+        try take(path.count)
+        remove(place, from: parent.place)
+        encoder.add(ChangeRecord(.delete), path: path, path)
+    }
+
+    private mutating func create(
+        _ write: WriteRequest, _ path: Span<UInt8>, _ bytes: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
+    ) throws(Refusal) {
+        var record = ChangeRecord(try storedOperation(of: write), data: write.data)
+        (record.isEphemeral, record.timeToLiveMilliseconds) = (write.createsEphemeral, write.timeToLiveMilliseconds)
+        let parentPath = path.extracting(first: try parentLength(of: path))
+        let acl = try normalise(write.acl, identities)
+        var (place, parent) = try find(parentPath, tree)
+        try require(.create, on: parent, identities)
+        record.number = parent.stat.childCreates &+ 1
+        if write.flags == 2 || write.flags == 3 || write.flags == 6 {
+            let numbered = Self.append(sequence: parent.stat.childCreates, to: path)
+            try insert(record, acl, at: numbered.span, bytes, under: parent, tree)
+        } else {
+            try insert(record, acl, at: path, bytes, under: parent, tree)
+        }
+        parent.childCount += 1
+        if record.number > parent.stat.childCreates {
+            (parent.stat.childCreates, parent.stat.pzxid) = (record.number, header.zxid)
+        }
+        pending.record(parent, at: place, by: header.zxid)
+    }
+
+    private mutating func insert(
+        _ record: ChangeRecord, _ acl: [ACL], at path: Span<UInt8>, _ bytes: Span<UInt8>, under parent: Node,
+        _ tree: DataTree
+    ) throws(Refusal) {
+        try validate(path)
+        let place = pending.place(of: path, in: tree)
+        guard pending[place] == nil else { throw Refusal(.nodeExists) }
+        if case .ephemeral = NodeOwner(stored: parent.stat.owner, extendedTypes: options.extendedTypes) {
+            throw Refusal(.noChildrenForEphemerals)
+        }
+        let data = bytes.extracting(record.data ?? 0..<0)
+        try checkQuota(adding: data.count, nodes: 1, at: path, tree)
+        try take(path.count + data.count + acl.storedBytes)
+        var node = Node(stat: DataTree.stat(createdBy: record, header))
+        pending.setACL(acl, of: &node)
+        pending.setData(data, of: &node, at: path)
+        pending.record(node, at: place, by: header.zxid)
+        encoder.add(record, path: path, bytes, acl)
+    }
+
+    private mutating func remove(_ path: NodePath, _ tree: DataTree) {
+        let bytes = path.utf8.span
+        // A node of the tree has a parent.
+        let parent = pending.place(of: bytes.extracting(first: (try? parentLength(of: bytes)) ?? 1), in: tree)
+        remove(pending.place(of: bytes, in: tree), from: parent)
+    }
+
+    private mutating func remove(_ place: PendingChanges.Place, from parentPlace: PendingChanges.Place) {
+        pending.record(nil, at: place, by: header.zxid)
+        guard var parent = pending[parentPlace] else { return }
+        parent.childCount -= 1
+        parent.stat.pzxid = max(parent.stat.pzxid, header.zxid)
+        pending.record(parent, at: parentPlace, by: header.zxid)
+    }
+
+    // MARK: Shared steps
+
+    private var digest: TreeDigest? { options.digestEnabled ? TreeDigest(value: pending.digest) : nil }
+
+    private mutating func begin(_ session: SessionID, cxid: Int32) {
+        // A standalone server has one epoch; its counter carries into the next rather than stopping (ZOOKEEPER-1277).
+        let zxid = lastZxid.successor ?? Zxid(epoch: lastZxid.epoch &+ 1, counter: 1)
+        header = TransactionHeader(session: session, cxid: cxid, zxid: zxid, timeMilliseconds: wall.milliseconds)
+        byteCount = TransactionCodec.headerBytes + TransactionCodec.digestBytes
+    }
+
+    private mutating func finish(_ change: Change) {
+        encoder.append(Transaction(header: header, change: change, digest: digest))
+    }
+
+    /// Takes room in the transaction. It can be longer than its request by the identities that stand for `auth` in an ACL, once for
+    /// each node.
+    private mutating func take(_ bytes: Int) throws(Refusal) {
+        byteCount += bytes + Self.partOverheadBytes
+        if byteCount > options.sizes.transactionBytes { throw Refusal(.badArguments) }
+    }
+
+    @inline(__always)
+    private mutating func find(_ path: Span<UInt8>, _ tree: DataTree) throws(Refusal) -> (
+        place: PendingChanges.Place, node: Node
+    ) {
+        guard let place = pending.knownPlace(of: path, in: tree), let node = pending[place] else {
+            throw Refusal(.noNode)
+        }
+        return (place, node)
+    }
+
+    private func validate(_ path: Span<UInt8>) throws(Refusal) {
+        if case .some = PathViolation.find(in: path) { throw Refusal(.badArguments) }
+    }
+
+    @inline(__always)
+    private func require(_ permission: Permissions, on node: Node, _ identities: [Identity]) throws(Refusal) {
+        guard let acl = pending.acl(of: node), !options.skipACL else { return }
         guard AccessControl.isAllowed(permission, by: acl, identities: identities) else { throw Refusal(.noAuth) }
+    }
+
+    private func normalise(_ acl: [ACL]?, _ identities: [Identity]) throws(Refusal) -> [ACL] {
+        guard let acl = AccessControl.normalise(acl ?? [], identities: identities, schemes: schemes) else {
+            throw Refusal(.invalidACL)
+        }
+        return acl
+    }
+
+    @inline(__always)
+    private func checkQuota(adding bytes: Int, nodes: Int, at path: Span<UInt8>, _ tree: DataTree) throws(Refusal) {
+        if options.enforceQuota, tree.quotaViolation(adding: bytes, nodes: nodes, at: NodePath(copying: path)) {
+            throw Refusal(.quotaExceeded)
+        }
+    }
+
+    /// The version after a change. The wildcard -1 is skipped, so that no version can ever match everything.
+    private func next(_ version: Int32, expected: Int32) throws(Refusal) -> Int32 {
+        guard expected == -1 || expected == version else { throw Refusal(.badVersion) }
+        return version == -2 ? 0 : version &+ 1
+    }
+
+    /// The parent as the reference finds it: everything before the last slash, valid or not.
+    private func parentLength(of path: Span<UInt8>) throws(Refusal) -> Int {
+        var slash = -1
+        for index in path.indices {
+            guard path[index] != 0 else { throw Refusal(.badArguments) }
+            if path[index] == UInt8(ascii: "/") { slash = index }
+        }
+        guard slash >= 0 else { throw Refusal(.badArguments) }
+        return max(slash, 1)
+    }
+
+    /// Checks flags and time to live. The operation selects the record, the flags the kind of node.
+    private func storedOperation(of create: WriteRequest) throws(Refusal) -> OperationCode {
+        guard (0...6).contains(create.flags) else { throw Refusal(.badArguments) }
+        let hasTimeToLive = create.flags >= 5
+        if hasTimeToLive, !options.extendedTypes { throw Refusal(.unimplemented) }
+        // Modes and operations with a time to live belong together: the reference takes some mixtures, and a transaction of
+        // one of them ends its server.
+        guard hasTimeToLive == (create.operation == .createTTL),
+            !hasTimeToLive || (1...NodeOwner.maximumTimeToLiveMilliseconds).contains(create.timeToLiveMilliseconds)
+        else { throw Refusal(.badArguments) }
+        return create.flags == 4 ? .createContainer : create.operation
+    }
+
+    /// The path with `%010d` of a signed 32-bit number after it.
+    private static func append(sequence number: Int32, to path: Span<UInt8>) -> [UInt8] {
+        var writer = ByteWriter(capacity: path.count + 11)
+        writer.writeSpan(path)
+        if number < 0 { writer.writeByte(UInt8(ascii: "-")) }
+        var place: UInt32 = (-999_999_999..<0).contains(number) ? 100_000_000 : 1_000_000_000
+        while place > 0 {
+            writer.writeByte(UInt8(ascii: "0") + UInt8(number.magnitude / place % 10))
+            place /= 10
+        }
+        return writer.bytes
     }
 }
 
-extension NodePath {
-    /// Whether the digest leaves the path out.
-    var isBelowZooKeeper: Bool {
-        utf8.count > 10 && utf8[1] == UInt8(ascii: "z") && utf8.starts(with: "/zookeeper/".utf8)
-    }
-
-    /// The parent as the reference finds it: everything before the last slash, valid or not; `nil` where a create or delete is
-    /// refused because there is no slash, or a NUL.
-    var lenientParent: NodePath? {
-        guard !utf8.contains(0), let slash = utf8.lastIndex(of: UInt8(ascii: "/")) else { return nil }
-        return slash == 0 ? .root : NodePath(utf8: Array(utf8[..<slash]))
+extension [ACL] {
+    /// What the ACL takes in a transaction.
+    fileprivate var storedBytes: Int {
+        self == .open ? 31 : reduce(4) { $0 + 12 + $1.identity.scheme.utf8.count + $1.identity.id.utf8.count }
     }
 }

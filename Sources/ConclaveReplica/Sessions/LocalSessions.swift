@@ -12,7 +12,7 @@ import ConclaveTree
 /// nobody can tell whether the transaction will be committed, and a session must not be two (ZOOKEEPER-3471).
 /// Source: ClientProtocol.md, section 12; QuorumProtocol.md, section 8.
 struct LocalSessions: Sendable {
-    private var expiry: SessionExpiry
+    private(set) var expiry: SessionExpiry
     /// Sessions that are about to become global, with the request that needs it.
     private var upgrading: [SessionID: Int32] = [:]
     /// Global sessions that have ended, so that a leader does not take them for local ones of other servers.
@@ -53,15 +53,6 @@ struct LocalSessions: Sendable {
 
     /// Gives every session its full time: nobody could be heard of while the server did not serve.
     mutating func restart(now: Instant) { expiry.restart(now: now) }
-
-    /// By the moment at which they end.
-    var expiries: [(deadline: Instant, sessions: [SessionID])] {
-        var buckets: [Instant: [SessionID]] = [:]
-        for session in expiry.sessions {
-            if let end = expiry.end(of: session) { buckets[end, default: []].append(session) }
-        }
-        return buckets.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    }
 
     // MARK: Becoming global
 

@@ -4,7 +4,7 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Does what a ``ReplicaMachine`` orders of storage. Blocks, and so lives on a thread of its own: one for each lane.
+/// Does what a ``ReplicaMachine`` requests of storage. Blocks, and so lives on a thread of its own: one for each lane.
 package struct StoragePerformer<D: Disk> {
     package var store: Store<D>
     private let treeOptions: TreeOptions
@@ -14,13 +14,13 @@ package struct StoragePerformer<D: Disk> {
     /// - Parameter store: recovered.
     package init(_ store: Store<D>, for replica: borrowing ReplicaMachine) {
         self.store = store
-        treeOptions = replica.server.tree.options
+        treeOptions = replica.tree.options
         ensemble = replica.options
-        rules = replica.rules
+        rules = replica.member.storage.rules
     }
 
-    /// One that does the chores beside this one.
-    package func forChores(on disk: D) -> StoragePerformer {
+    /// One that does the background jobs beside this one.
+    package func forBackgroundJobs(on disk: D) -> StoragePerformer {
         var other = self
         other.store = store.companion(on: disk)
         return other
@@ -28,8 +28,8 @@ package struct StoragePerformer<D: Disk> {
 
     /// - Returns: what is to be reported; `nil` for nothing.
     /// - Throws: an error after which the server must end.
-    package mutating func perform(_ order: StorageOrder) throws(StorageError) -> StorageReport? {
-        switch order {
+    package mutating func perform(_ request: StorageRequest) throws(StorageError) -> StorageReport? {
+        switch request {
         case .append(let batch):
             let receipt = try store.append(LogBatch(batch))
             return .appended(receipt, isSnapshotDue: store.isSnapshotDue, replay: store.transactionsSinceSnapshot)
@@ -47,8 +47,8 @@ package struct StoragePerformer<D: Disk> {
             return nil
         case .reload(let zxid): return try reload(cuttingTo: zxid)
         case .readHistory(let question): return .historyRead(question.link, try history(question))
-        case .snapshot(let order, let serial), .receivedSnapshot(let order, let serial):
-            return .snapshot(try perform(order), serial: serial)
+        case .snapshot(let request, let serial), .receivedSnapshot(let request, let serial):
+            return .snapshot(try perform(request), serial: serial)
         case .rollLog:
             try store.rollLog()
             return nil
@@ -65,8 +65,8 @@ package struct StoragePerformer<D: Disk> {
         }
     }
 
-    private mutating func perform(_ order: SnapshotOrder) throws(StorageError) -> SnapshotReport {
-        switch order {
+    private mutating func perform(_ request: SnapshotStep) throws(StorageError) -> SnapshotReport {
+        switch request {
         case .begin(let zxid, _):
             try store.beginSnapshot(zxid: zxid)
             return .begun

@@ -42,18 +42,17 @@ extension ServerDriver: AdminHost {
 
     func answer(word: String) -> String { monitor.answer(word: word) }
 
-    func resetServerStatistics() { replica.server.resetServerStatistics() }
-    func resetConnectionStatistics() { replica.server.resetConnectionStatistics() }
-    func requestSnapshot() { replica.requestSnapshot() }
+    func resetServerStatistics() { replica.handle(.resetServerStatistics, at: moment) }
+    func resetConnectionStatistics() { replica.handle(.resetConnectionStatistics, at: moment) }
+    func requestSnapshot() { replica.handle(.snapshotWanted, at: moment) }
     func advance(_ restoration: inout Restoration) { replica.advance(&restoration, at: moment) }
 
     func beginWrite(_ request: ClientRequest, of caller: AdminCaller) -> ConnectionID {
-        replica.server.beginWrite(of: caller, request, at: moment)
+        ConsoleWrite.begin(request, of: caller, at: moment, &replica)
     }
 
     func endWrite(_ id: ConnectionID, abandoning: Bool) -> ZooKeeperError.Code? {
-        guard abandoning || replica.server.isWriteOver(id) else { return nil }
-        return replica.server.endWrite(id, at: moment)
+        ConsoleWrite.end(id, abandoning: abandoning, at: moment, &replica)
     }
 
     func admitCaller(_ outcome: TLSHandshake.Outcome, from address: String) -> AdmittedSocket? {
@@ -64,7 +63,7 @@ extension ServerDriver: AdminHost {
 
     func record(_ event: AdminEvent) {
         switch event {
-        case .loggedIn(let identities): replica.server.admitted(identities, at: .admin)
+        case .loggedIn(let identities): replica.handle(.admitted(identities, at: .admin), at: moment)
         case .refused(let refusal): refused(refusal)
         case .audited(let entry): writeAudit(entry)
         case .logged(let level, let message): log.record(ServerEvent(level, message))

@@ -15,7 +15,7 @@ extension ServerDriver {
         let total = configuration.maximumConnections
         guard perAddress == 0 || count < perAddress, total == 0 || connections.count + handshakes.count < total else {
             socket.close()
-            replica.server.metrics.rejectedConnections += 1
+            replica.handle(.connectionsRejected(1), at: moment)
             guard let refused = refusals.happened(now: loop.now) else { return }
             return note(
                 .warning,
@@ -32,7 +32,7 @@ extension ServerDriver {
     func serve(_ socket: Socket, _ peer: SocketAddress?, _ address: String, tls: TLSEngine?, as subject: String? = nil)
     {
         let moment = exactMoment
-        let id = replica.server.connectionOpened(
+        let id = replica.connectionOpened(
             peer: peer?.javaDescription ?? "local", peerAddress: address, at: moment)
         let link = ClientLink(id: id, address: address, tls: tls, driver: self)
         do throws(SystemError) {
@@ -44,11 +44,11 @@ extension ServerDriver {
         } catch {
             note(.warning, "cannot serve \(address): \(error)")
             forget(address)
-            return replica.server.connectionClosed(id, at: moment)
+            return replica.handle(.closed, on: id, at: moment)
         }
         connections[id] = link
         guard let tls else { return }
-        replica.server.connectionSecured(id, subject: subject)
+        replica.handle(.secured(subject: subject), on: id, at: moment)
         let (name, how) = (subject ?? "no certificate", tls.isResumed ? "resumed" : "new")
         note(.debug, "\(address) (\(name)) speaks \(tls.agreement), \(how)")
     }
@@ -61,19 +61,19 @@ extension ServerDriver {
 
     func received(_ bytes: Span<UInt8>, on id: ConnectionID) {
         // The process may have stood still since the turn began, and a lease have ended meanwhile.
-        replica.server.received(bytes, on: id, at: exactMoment)
+        replica.received(bytes, on: id, at: exactMoment)
     }
 
     func drained(_ id: ConnectionID) {
         flush(id)
-        replica.server.outputDrained(id, at: moment)
+        replica.handle(.drained, on: id, at: moment)
         comeBack()
     }
 
     func closed(_ link: ClientLink) {
         connections[link.id] = nil
         forget(link.address)
-        replica.server.connectionClosed(link.id, at: moment)
+        replica.handle(.closed, on: link.id, at: moment)
         comeBack()
     }
 
@@ -82,40 +82,36 @@ extension ServerDriver {
         guard let connection = connections[id]?.connection,
             connection.pendingBytes < Self.connectionHighWaterBytes
         else { return }
-        if let bytes = replica.server.takeLargeOutput(of: id) {
-            connection.send(handingOver: bytes)
-        } else {
-            replica.server.takeOutput(of: id) { connection.send($0) }
+        replica.flush(id) { bytes, mayKeep in
+            if mayKeep { connection.send(handingOver: bytes) } else { connection.send(bytes.span) }
         }
         // Whatever the system does not take now, it reports when it has.
         if connection.pendingBytes >= Self.connectionHighWaterBytes { connection.flush() }
-        if connection.pendingBytes < Self.connectionHighWaterBytes { replica.server.outputDrained(id, at: moment) }
+        if connection.pendingBytes < Self.connectionHighWaterBytes { replica.handle(.drained, on: id, at: moment) }
     }
 
-    func perform(_ actions: [ServerAction]) {
-        for action in actions {
-            switch action {
-            case .close(let id, let reason):
-                guard let link = connections[id] else { continue }
-                note(.debug, "closing \(link.address): \(reason)")
-                replica.server.takeOutput(of: id) { link.connection.send($0) }
-                link.connection.finish()
-            case .pauseReading(let id): connections[id]?.connection.pauseReading()
-            case .resumeReading(let id): connections[id]?.connection.resumeReading()
-            case .command(let word, let id):
-                let text =
-                    Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
-                    ?? answer(word: word)
-                replica.server.answer(text, to: id)
-                perform(replica.server.takeActions())
-            case .note(let event): log.record(event)
-            }
+    func perform(_ action: ServerAction) {
+        switch action {
+        case .close(let id, let reason):
+            guard let link = connections[id] else { return }
+            note(.debug, "closing \(link.address): \(reason)")
+            replica.flush(id) { bytes, _ in link.connection.send(bytes.span) }
+            link.connection.finish()
+        case .pauseReading(let id): connections[id]?.connection.pauseReading()
+        case .resumeReading(let id): connections[id]?.connection.resumeReading()
+        case .command(let word, let id):
+            let text =
+                Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
+                ?? answer(word: word)
+            replica.handle(.answered(text), on: id, at: moment)
+        case .judgeKerberos(let token, let id): judge(token, of: id)
+        case .note(let event): log.record(event)
         }
     }
 
     /// Clients were turned away for want of descriptors.
     func refused(_ count: Int, _ errno: Errno) {
-        replica.server.metrics.rejectedConnections += count
+        replica.handle(.connectionsRejected(count), at: moment)
         guard let count = refusals.happened(count, now: loop.now) else { return }
         let limit = ProcessStatistics.descriptorLimits()?.soft ?? 0
         note(
@@ -145,7 +141,9 @@ final class ClientLink: ConnectionDelegate {
     }
 
     func connection(_ connection: Connection, received bytes: Span<UInt8>) {
-        if !exchange(&hasSpoken, with: true), connection.hasPeerLeft { driver?.replica.server.connectionAbandoned(id) }
+        if !exchange(&hasSpoken, with: true), connection.hasPeerLeft, let driver {
+            driver.replica.handle(.abandoned, on: id, at: driver.moment)
+        }
         driver?.received(bytes, on: id)
     }
 

@@ -14,11 +14,13 @@ final class ServerDriver {
     /// Above this many unsent bytes a connection gets nothing more from the machine until it has drained.
     static let connectionHighWaterBytes = 1 << 20
     /// How often connections are served again within one turn.
-    private static let flushRoundsPerTurn = 4
+    private static let roundsPerTurn = 5
 
     let loop: EventLoop
     let configuration: ServerConfiguration
     var replica: ReplicaMachine
+    /// What the machine has asked for and is not done yet.
+    var output = ReplicaOutput()
     var storageStatistics = StorageStatistics()
     var connections: [ConnectionID: ClientLink] = [:]
     /// One for each address that clients connect to.
@@ -30,7 +32,7 @@ final class ServerDriver {
     private var timer: (token: TimerToken, deadline: Instant)?
     var connectionsPerAddress: [String: Int] = [:]
     /// Clients that found no place.
-    var refusals = RareWarning()
+    var refusals = LogRateLimiter.rare
     let security: ServerSecurity
     let audit: AuditLog?
     /// Clients that the machine has not heard of yet.
@@ -105,7 +107,7 @@ final class ServerDriver {
         writeAudit(AuditEntry("serverStart", .success))
         replica.handle(.start, at: exactMoment)
         // Who waits for the start may ask for the role at once.
-        performActions()
+        performOutput()
     }
 
     private func stopAccepting() {
@@ -121,7 +123,7 @@ final class ServerDriver {
         isStopping = true
         stopAccepting()
         replica.handle(.stop, at: exactMoment)
-        performActions()
+        performOutput()
         peers?.finish()
         for link in connections.values { link.connection.finish() }
     }
@@ -143,7 +145,7 @@ final class ServerDriver {
     }
 
     /// - Returns: `false` if there is no such session, `nil` if another server decides about it.
-    func expire(_ session: SessionID) -> Bool? { replica.server.expire(session, at: moment) }
+    func expire(_ session: SessionID) -> Bool? { replica.expire(session, at: moment) }
 
     private func finish(_ error: ZooKeeperError?) {
         worker = nil
@@ -156,13 +158,6 @@ final class ServerDriver {
     }
 
     // MARK: Storage
-
-    private func sendOrders() {
-        while let worker, let order = replica.nextOrder() {
-            if case .snapshot(.begin, _) = order { snapshotStart = loop.now }
-            worker.send(order)
-        }
-    }
 
     func report(_ report: StorageWorker.Report) {
         switch report {
@@ -209,39 +204,35 @@ final class ServerDriver {
 
     private func endTurn() {
         guard !isKilled else { return }
-        performAll()
+        defer { updateTimer() }
         // Flushing lets connections go on that were held back by their output, which makes more of it. A few rounds here,
         // then the others have their turn.
-        var round = 0
-        while true {
-            let flushable = replica.server.takeFlushable()
-            guard !flushable.isEmpty else { break }
-            for id in flushable { flush(id) }
-            performAll()
-            round += 1
-            guard round < Self.flushRoundsPerTurn else {
-                comeBack()
-                break
-            }
+        for _ in 0..<Self.roundsPerTurn {
+            replica.handle(.turn, at: moment)
+            guard performOutput() else { return }
         }
-        sendOrders()
-        if security.access.acceptsKerberos { judgeTickets() }
-        if audit != nil { writeAudit() }
-        updateTimer()
+        comeBack()
     }
 
-    private func performAll() {
-        replica.turn(at: moment)
-        performActions()
-        perform(replica.server.takeActions())
-    }
-
-    private func performActions() {
-        while true {
-            let actions = replica.takeActions()
-            if actions.isEmpty { return }
-            for action in actions { perform(action) }
+    /// - Returns: whether the machine has been told something meanwhile.
+    @discardableResult
+    private func performOutput() -> Bool {
+        replica.takeOutput(into: &output, endsTurn: true)
+        guard !output.isEmpty else { return false }
+        var taken = exchange(&output, with: ReplicaOutput())
+        defer {
+            taken.removeAll()
+            if output.isEmpty { output = taken }
         }
+        for action in taken.actions { perform(action) }
+        for request in taken.storage {
+            if case .snapshot(.begin, _) = request { snapshotStart = loop.now }
+            worker?.send(request)
+        }
+        for action in taken.clients { perform(action) }
+        for id in taken.flushable { flush(id) }
+        if !taken.audit.isEmpty { audit?.record(taken.audit, at: SystemClock.wallTime()) }
+        return !taken.actions.isEmpty || !taken.clients.isEmpty || !taken.flushable.isEmpty
     }
 
     private func perform(_ action: ReplicaAction) {

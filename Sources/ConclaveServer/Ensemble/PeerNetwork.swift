@@ -41,14 +41,14 @@ final class PeerNetwork {
     /// By what is said and the host that it is about.
     private var complaints = PeerComplaints<String>()
     /// Strangers can come from any number of hosts.
-    private var notes = NoteBudget()
+    private var notes = LogRateLimiter()
     private var listeners: [Listener] = []
     private var links: [LinkID: PeerLink] = [:]
     /// Connections whose output is about to be looked at.
     private var sentLinks: Set<LinkID> = []
     private var serial: UInt64 = 0
     private var isClosed = false
-    private var refusals = RareWarning()
+    private var refusals = LogRateLimiter.rare
     /// Ports of servers that this one is cut off from. Empty but in tests.
     private var severed: Set<UInt16> = []
 

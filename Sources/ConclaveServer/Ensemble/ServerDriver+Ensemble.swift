@@ -18,7 +18,9 @@ extension ServerDriver: PeerNetworkDelegate {
 
     func peerRefused(_ refusal: AccessRefusal) { refused(refusal) }
 
-    func peerAdmitted(_ identities: [Identity], at port: AccessPort) { replica.server.admitted(identities, at: port) }
+    func peerAdmitted(_ identities: [Identity], at port: AccessPort) {
+        replica.handle(.admitted(identities, at: port), at: moment)
+    }
 
     /// Writes a configuration where the next start finds it. Rare and short, so the loop waits for the disk.
     func store(_ next: EnsembleConfiguration, isInForce: Bool) {

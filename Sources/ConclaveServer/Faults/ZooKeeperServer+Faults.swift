@@ -68,18 +68,19 @@ extension ZooKeeperServer {
 
     /// Which epoch it has promised to follow; `nil` if it stands alone.
     func epoch() async -> Int64? {
-        await loop.perform { [driver] in driver.withValue { $0.replica.report == nil ? nil : $0.replica.currentEpoch } }
+        await loop.perform { [driver] in driver.withValue { $0.replica.phase == .alone ? nil : $0.replica.currentEpoch }
+        }
     }
 
     /// How much memory is given to what waits for the disk.
     func bytesForDisk() async -> Int {
-        await loop.perform { [driver] in driver.withValue { $0.replica.disk.bytes } }
+        await loop.perform { [driver] in driver.withValue { $0.replica.backlogBytes } }
     }
 
     /// How far the tree is, and what it holds, as one number.
     package func fingerprint() async -> (zxid: Zxid, digest: Int64) {
         await loop.perform { [driver] in
-            driver.withValue { ($0.replica.server.tree.lastProcessed, $0.replica.server.tree.digest) }
+            driver.withValue { ($0.replica.tree.lastProcessed, $0.replica.tree.digest) }
         }
     }
 }

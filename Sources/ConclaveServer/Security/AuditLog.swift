@@ -11,7 +11,7 @@ final class AuditLog: Sendable {
     private let queue = BlockingQueue<[UInt8]>(limit: .max)
     private let backlogBytes: Int
     private let waitingBytes = Atomic(0)
-    private let losses = Mutex(RareWarning())
+    private let losses = Mutex(LogRateLimiter.rare)
     private let lost = Atomic(0)
     private let user = HostFacts.environment("USER") ?? "conclave"
     private let log: ServerLog

@@ -20,7 +20,7 @@ extension ServerDriver {
         securityWatch.start(security.passwordReload) { [unowned self] in
             closeRevoked()
         } newPasswords: { [unowned self] passwords in
-            replica.server.replace(logins: passwords.clients, at: moment)
+            replica.handle(.loginsChanged(passwords.clients), at: moment)
             peers?.replace(passwords)
         }
     }
@@ -28,7 +28,7 @@ extension ServerDriver {
     private func closeRevoked() {
         for (id, link) in connections {
             guard let error = security.gatekeeper.revocation(of: link.tls) else { continue }
-            replica.server.turnAway(id, error.description, at: moment)
+            replica.handle(.revoked(error.description), on: id, at: moment)
         }
         peers?.closeRevoked()
         monitor.closeRevoked(by: security.gatekeeper.revocation)
@@ -58,25 +58,22 @@ extension ServerDriver {
     }
 
     func refused(_ refusal: AccessRefusal) {
-        replica.server.refused(refusal, at: moment)
+        replica.handle(.refused(refusal), at: moment)
         comeBack()
     }
 
-    /// Hands the tokens that clients have sent to the Kerberos library.
-    func judgeTickets() {
-        guard let (service, worker) = security.kerberos else { return }
-        for (id, token) in replica.server.takeKerberosTokens() {
-            guard let link = connections[id] else { continue }
-            let conversation = link.login ?? KerberosConversation(accepting: service)
-            link.login = conversation
-            worker.step(conversation, token) { [loop, driver = LoopConfined(self, on: loop)] step in
-                loop.submit { driver.withValue { $0.judged(step, on: id) } }
-            }
+    /// Hands a client's token to the Kerberos library.
+    func judge(_ token: [UInt8], of id: ConnectionID) {
+        guard let (service, worker) = security.kerberos, let link = connections[id] else { return }
+        let conversation = link.login ?? KerberosConversation(accepting: service)
+        link.login = conversation
+        worker.step(conversation, token) { [loop, driver = LoopConfined(self, on: loop)] step in
+            loop.submit { driver.withValue { $0.judged(step, on: id) } }
         }
     }
 
     private func judged(_ step: KerberosStep, on id: ConnectionID) {
-        if connections[id] != nil { replica.server.judged(step, on: id, at: moment) }
+        if connections[id] != nil { replica.handle(.judged(step), on: id, at: moment) }
     }
 
     /// What is said in place of the answer to a four-letter word; `nil` if it is answered.
@@ -87,8 +84,10 @@ extension ServerDriver {
         return "\(word) is answered only on the server's own machine (conclave.wordsFrom).\n"
     }
 
-    func writeAudit(_ more: AuditEntry? = nil) {
-        audit?.record(replica.server.takeAuditEntries() + (more.map { [$0] } ?? []), at: SystemClock.wallTime())
+    /// Writes a line after those that the machine has.
+    func writeAudit(_ entry: AuditEntry) {
+        replica.takeOutput(into: &output, endsTurn: false)
+        audit?.record(exchange(&output.audit, with: []) + [entry], at: SystemClock.wallTime())
     }
 
     /// Lets the audit log write its last lines, unless its disk stands still.

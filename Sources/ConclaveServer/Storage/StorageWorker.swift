@@ -4,7 +4,7 @@ import ConclaveStorage
 import ConclaveSystem
 import Synchronization
 
-/// The two threads that use the disk: one for the log, one for chores. Each works in the order in which it is asked.
+/// The two threads that use the disk: one for the log, one for background jobs. Each works in the order in which it is asked.
 ///
 /// Whatever they find out they report. The first error ends both; it is the last report, made when neither touches a file any more.
 final class StorageWorker: Sendable {
@@ -16,8 +16,8 @@ final class StorageWorker: Sendable {
     }
 
     /// A batch and the end of a file; a slice of a snapshot, a part of a history and a purge: never more at once, with some room.
-    private let log = BlockingQueue<StorageOrder>(limit: 64)
-    private let chores = BlockingQueue<StorageOrder>(limit: 64)
+    private let log = BlockingQueue<StorageRequest>(limit: 64)
+    private let backgroundJobs = BlockingQueue<StorageRequest>(limit: 64)
     private let gate: FaultGate
     private let room: SnapshotRoom
     private let report: @Sendable (Report) -> Void
@@ -38,14 +38,14 @@ final class StorageWorker: Sendable {
         self.gate = gate
         self.report = report
         room = SnapshotRoom(directory: directory)
-        try start("conclave-chores", Handover(performer.forChores(on: performer.store.disk)), chores)
+        try start("conclave-jobs", Handover(performer.forBackgroundJobs(on: performer.store.disk)), backgroundJobs)
         try start("conclave-disk", Handover(performer), log)
     }
 
-    func send(_ order: StorageOrder) {
-        let isTaken = (order.isChore ? chores : log).send(order)
+    func send(_ request: StorageRequest) {
+        let isTaken = (request.isBackground ? backgroundJobs : log).send(request)
         let hasEnded = isOver.load(ordering: .relaxed)
-        precondition(isTaken || hasEnded, "more orders for the disk than can be under way")
+        precondition(isTaken || hasEnded, "more requests for the disk than can be under way")
     }
 
     /// Drops what has been ordered and reports `.stopped`; the files stay as they are.
@@ -59,14 +59,14 @@ final class StorageWorker: Sendable {
     private func close() {
         isOver.store(true, ordering: .relaxed)
         log.close()
-        chores.close()
+        backgroundJobs.close()
     }
 
     private func start(
-        _ name: String, _ performer: Handover<StoragePerformer<FileDisk>>, _ orders: BlockingQueue<StorageOrder>
+        _ name: String, _ performer: Handover<StoragePerformer<FileDisk>>, _ requests: BlockingQueue<StorageRequest>
     ) throws(SystemError) {
         do throws(SystemError) {
-            let thread = try ThreadHandle(name: name) { [self] in ended(run(performer.take(), orders)) }
+            let thread = try ThreadHandle(name: name) { [self] in ended(run(performer.take(), requests)) }
             threads.withLock { $0.append(thread) }
         } catch {
             close()
@@ -80,18 +80,20 @@ final class StorageWorker: Sendable {
         if case .failed = first { report(first) } else { report(end) }
     }
 
-    private func run(_ initial: consuming StoragePerformer<FileDisk>, _ orders: BlockingQueue<StorageOrder>) -> Report {
+    private func run(_ initial: consuming StoragePerformer<FileDisk>, _ requests: BlockingQueue<StorageRequest>)
+        -> Report
+    {
         var performer = initial
         do throws(StorageError) {
-            while case let batch = orders.receive(), !batch.isEmpty, gate.passDisk() {
-                for order in batch where gate.passDisk() && !isOver.load(ordering: .relaxed) {
+            while case let batch = requests.receive(), !batch.isEmpty, gate.passDisk() {
+                for request in batch where gate.passDisk() && !isOver.load(ordering: .relaxed) {
                     let start = SystemClock.now()
-                    var outcome = shortage(order)
-                    if outcome == nil { outcome = try perform(order, &performer) }
+                    var outcome = shortage(request)
+                    if outcome == nil { outcome = try perform(request, &performer) }
                     if let outcome {
                         report(.done(outcome, milliseconds: SystemClock.now().milliseconds(since: start)))
                     }
-                    if case .close = order { return .stopped }
+                    if case .close = request { return .stopped }
                 }
             }
             performer.store.letGo()
@@ -101,16 +103,16 @@ final class StorageWorker: Sendable {
         }
     }
 
-    private func perform(_ order: StorageOrder, _ performer: inout StoragePerformer<FileDisk>) throws(StorageError)
+    private func perform(_ request: StorageRequest, _ performer: inout StoragePerformer<FileDisk>) throws(StorageError)
         -> StorageReport?
     {
-        if order.isChore { return try performer.perform(order) }
-        return try roomLock.withLock { _ throws(StorageError) in try performer.perform(order) }
+        if request.isBackground { return try performer.perform(request) }
+        return try roomLock.withLock { _ throws(StorageError) in try performer.perform(request) }
     }
 
     /// A snapshot that has no room does not begin.
-    private func shortage(_ order: StorageOrder) -> StorageReport? {
-        guard let (bytes, serial) = order.neededRoom,
+    private func shortage(_ request: StorageRequest) -> StorageReport? {
+        guard let (bytes, serial) = request.neededRoom,
             let missing = gate.shortage ?? roomLock.withLock({ _ in room.shortage(for: Int64(bytes)) })
         else { return nil }
         return .snapshot(.postponed(missing), serial: serial)

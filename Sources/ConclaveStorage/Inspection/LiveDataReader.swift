@@ -88,7 +88,7 @@ package struct LiveDataReader<D: Disk> {
         let (found, reader) = try newest(through: zxid, in: file, named: logs[index])
         self.reader = reader
         bookmark = found.map {
-            let bytes = LogFormat.entryHeaderBytes + Proposal($0).body.count + 1
+            let bytes = LogFormat.entryHeaderBytes + Proposal($0).byteCount + 1
             return .init(file: logs[index], zxid: $0.header.zxid, offset: reader.offset - Int64(bytes))
         }
         return found

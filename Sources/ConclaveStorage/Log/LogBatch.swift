@@ -21,8 +21,10 @@ package struct LogBatch: Sendable {
     package init() {}
 
     package init(_ proposals: [Proposal]) {
-        writer = ByteWriter(capacity: proposals.reduce(0) { $0 + LogFormat.entryHeaderBytes + $1.body.count + 1 })
-        for proposal in proposals { append(encoded: proposal.body[...], zxid: proposal.zxid) }
+        writer = ByteWriter(capacity: proposals.reduce(0) { $0 + LogFormat.entryHeaderBytes + $1.byteCount + 1 })
+        for proposal in proposals {
+            append(encoded: proposal.buffer.span.extracting(proposal.range), zxid: proposal.zxid)
+        }
     }
 
     package var isEmpty: Bool { count == 0 }
@@ -37,11 +39,9 @@ package struct LogBatch: Sendable {
     }
 
     /// Adds a transaction that is already encoded, as it came from a leader.
-    package mutating func append(encoded: ArraySlice<UInt8>, zxid: Zxid) {
+    package mutating func append(encoded: Span<UInt8>, zxid: Zxid) {
         let start = writer.count
-        writer.writeInt64(Int64(Adler32.checksum(encoded.span)))
-        writer.writeBuffer(encoded)
-        writer.writeByte(LogFormat.endOfEntry)
+        LogFormat.writeEntry(encoded, into: &writer)
         added(zxid, from: start)
     }
 

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// The one way in which a tree changes.
 ///
@@ -7,52 +8,52 @@ import ConclaveCore
 /// end, or damage, where the same nothing happens on every replica.
 /// Source: TransactionsAndFiles.md, section 1.1; ZOOKEEPER-1046, -3125, -3127, -4846.
 extension DataTree {
-    /// Applies a transaction and appends what others must hear to `effects`.
+    /// Applies a transaction straight from its bytes, and appends what others must hear to `effects`.
+    package mutating func apply(_ proposal: Proposal, effects: inout TreeEffects) {
+        guard !proposal.changesSession, !proposal.isFailedMulti else {
+            return apply(proposal.transaction, effects: &effects)
+        }
+        let (header, bytes) = (proposal.header, proposal.buffer.span)
+        let digest = proposal.forEachRecord { apply($0, at: bytes.extracting($0.path), bytes, $1, header, &effects) }
+        finish(header.zxid, expecting: digest, &effects)
+    }
+
+    /// The same for one that is decoded.
     package mutating func apply(_ transaction: Transaction, effects: inout TreeEffects) {
+        let header = transaction.header
         switch transaction.change {
         case .multi(let parts):
             // All or nothing: one part that failed at the leader stands for all.
-            if !parts.contains(where: \.isError) {
-                for part in parts {
-                    applyPart(part, transaction.header, &effects)
-                    if effects.recordsPartStats { effects.partStats.append(statAfter(part)) }
-                }
-            }
+            guard !parts.contains(where: \.isError) else { break }
+            for part in parts { part.withRecord { apply($0, at: $1, $2, $3, header, &effects) } }
         case .createSession(let timeout):
-            sessions[transaction.header.session] = timeout
-            effects.record(.sessionCreated(transaction.header.session, timeoutMilliseconds: timeout))
-        case .closeSession(let paths):
-            closeSession(transaction.header, paths ?? [], &effects)
+            sessions[header.session] = timeout
+            effects.record(.sessionCreated(header.session, timeoutMilliseconds: timeout))
+        case .closeSession(let paths): closeSession(header, paths ?? [], &effects)
         case .create, .delete, .deleteContainer, .setData, .reconfigure, .setACL, .error, .check:
-            applyPart(transaction.change, transaction.header, &effects)
+            transaction.change.withRecord { apply($0, at: $1, $2, $3, header, &effects) }
         }
-        // Only now: a multi is one step (ZOOKEEPER-3127).
-        if transaction.header.zxid > lastProcessed { lastProcessed = transaction.header.zxid }
-        compareDigest(transaction, &effects)
+        finish(header.zxid, expecting: transaction.digest, &effects)
     }
 
-    private func statAfter(_ part: Change) -> Stat? {
-        let path: NodePath
-        switch part {
-        case .create(let create): path = create.path
-        case .setData(let changed, _, _), .setACL(let changed, _, _), .reconfigure(let changed, _, _): path = changed
-        case .delete, .deleteContainer, .check, .error, .multi, .createSession, .closeSession: return nil
+    /// - Parameter bytes: what the record's data is a range of.
+    private mutating func apply(
+        _ record: ChangeRecord, at path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]?, _ header: TransactionHeader,
+        _ effects: inout TreeEffects
+    ) {
+        let data = bytes.extracting(record.data ?? 0..<0)
+        var changed: UInt32?
+        switch record.operation {
+        case .setData, .reconfig: changed = applySetData(record, path, data, header, &effects)
+        case .create, .create2, .createContainer, .createTTL:
+            changed = applyCreate(record, path, data, acl ?? [], header, &effects)
+        case .delete, .deleteContainer: applyDelete(path, header.zxid, &effects)
+        case .setACL: changed = applySetACL(path, acl ?? [], record.number)
+        default: break
         }
-        return find(path).map { stat(of: $0) }
-    }
-
-    /// Whatever may stand in a multi.
-    private mutating func applyPart(_ change: Change, _ header: TransactionHeader, _ effects: inout TreeEffects) {
-        switch change {
-        case .create(let create): applyCreate(create, header, &effects)
-        case .delete(let path), .deleteContainer(let path): applyDelete(path, header.zxid, &effects)
-        case .setData(let path, let data, let version), .reconfigure(let path, let data, let version):
-            applySetData(path, data, version, header, &effects)
-        case .setACL(let path, let acl, let version): applySetACL(path, acl, version)
-        case .error, .check: break
-        // The protocol has no such parts; nothing is the same nothing everywhere.
-        case .createSession, .closeSession, .multi: break
-        }
+        guard effects.recordsPartStats else { return }
+        guard let changed else { return effects.partStats.append(nil) }
+        effects.partStats.append(stat(of: NodeIndex(rawValue: changed)))
     }
 
     /// A leader has begun an epoch: its number counts as seen, although no transaction bears it.
@@ -65,7 +66,8 @@ extension DataTree {
         guard let node = find(path), data(of: node) != text else { return }
         var unheard = TreeEffects(isRecording: false)
         let header = TransactionHeader(session: .none, cxid: 0, zxid: version, timeMilliseconds: timeMilliseconds)
-        applySetData(path, text, -1, header, &unheard)
+        let record = ChangeRecord(.reconfig, data: text.indices, number: -1)
+        apply(record, at: path.utf8.span, text.span, nil, header, &unheard)
     }
 
     /// The tree may hold parts of later transactions, up to this one: digests tell nothing before. The greatest zxid
@@ -77,34 +79,29 @@ extension DataTree {
     // MARK: Create
 
     private mutating func applyCreate(
-        _ create: CreateChange, _ header: TransactionHeader, _ effects: inout TreeEffects
-    ) {
-        let path = create.path.utf8.span
-        guard let parent = parentSlot(of: path) else { return }
+        _ create: ChangeRecord, _ path: Span<UInt8>, _ data: Span<UInt8>, _ acl: [ACL], _ header: TransactionHeader,
+        _ effects: inout TreeEffects
+    ) -> UInt32? {
+        guard let parent = parentSlot(of: path) else { return nil }
         let isParentCounted = Self.isCounted(path.extracting(0..<(Self.nameStart(of: path) - 1)))
         let pathHash = UInt32(truncatingIfNeeded: hash(path))
         if let existing = lookUp(path, pathHash) {
             // The future of a fuzzy snapshot: the parent's counter must not fall behind, lest sequential names repeat.
-            raise(parent, create.parentChildCreates, header.zxid, isCounted: isParentCounted)
-            replaceACL(of: existing, with: create.acl)
+            raise(parent, create.number, header.zxid, isCounted: isParentCounted)
+            replaceACL(of: existing, with: acl)
             // Its elder siblings have come by now.
             moveToEnd(existing)
-            return
+            return existing
         }
-        raise(parent, create.parentChildCreates, header.zxid, isCounted: isParentCounted)
-        let stat = insertedStat(header.zxid, header.timeMilliseconds, owner: owner(of: create, header.session))
-        let acl = acls.retain(create.acl)
-        let slot: UInt32
-        if let data = create.data {
-            slot = insert(
-                path, pathHash, under: parent, data: data.span, dataBytes: Int32(clamping: data.count), acl: acl,
-                stat: stat)
-        } else {
-            slot = insert(path, pathHash, under: parent, data: Span(), dataBytes: -1, acl: acl, stat: stat)
-        }
+        raise(parent, create.number, header.zxid, isCounted: isParentCounted)
+        let stat = Self.stat(createdBy: create, header)
+        let acl = acls.retain(acl)
+        let dataBytes = create.data == nil ? -1 : Int32(clamping: data.count)
+        let slot = insert(path, pathHash, under: parent, data: data, dataBytes: dataBytes, acl: acl, stat: stat)
         quotaNodeCreated(path)
-        updateQuota(of: path, bytes: create.data?.count ?? 0, nodes: 1)
-        effects.record(.created(create.path, acl: closedACL(of: slot), parentACL: closedACL(of: parent)))
+        updateQuota(of: path, bytes: data.count, nodes: 1)
+        effects.record(at: path) { .created($0, acl: closedACL(of: slot), parentACL: closedACL(of: parent)) }
+        return slot
     }
 
     /// The node that a new node at a path goes under. Nothing but `/a/b` has one: with an empty name or an empty
@@ -118,12 +115,17 @@ extension DataTree {
         return slot
     }
 
-    private func owner(of create: CreateChange, _ session: SessionID) -> Int64 {
-        switch create.form {
-        case .container: NodeOwner.containerValue
-        case .timeToLive:
+    /// What a node begins with.
+    package static func stat(createdBy create: ChangeRecord, _ header: TransactionHeader) -> StoredStat {
+        insertedStat(header.zxid, header.timeMilliseconds, owner: owner(of: create, header.session))
+    }
+
+    private static func owner(of create: ChangeRecord, _ session: SessionID) -> Int64 {
+        switch create.operation {
+        case .createContainer: NodeOwner.containerValue
+        case .createTTL:
             NodeOwner.timeToLivePrefix | create.timeToLiveMilliseconds & NodeOwner.maximumTimeToLiveMilliseconds
-        case .create, .create2: create.isEphemeral ? session.rawValue : 0
+        default: create.isEphemeral ? session.rawValue : 0
         }
     }
 
@@ -143,15 +145,14 @@ extension DataTree {
 
     // MARK: Delete
 
-    private mutating func applyDelete(_ path: NodePath, _ zxid: Zxid, _ effects: inout TreeEffects) {
-        let bytes = path.utf8.span
+    private mutating func applyDelete(_ bytes: Span<UInt8>, _ zxid: Zxid, _ effects: inout TreeEffects) {
         guard let parent = parentSlot(of: bytes) else { return }
         // Even if the node is gone already: whoever sets watches again must see that a child went (ZOOKEEPER-3125).
         advanceChildZxid(
             of: parent, zxid, isCounted: Self.isCounted(bytes.extracting(0..<(Self.nameStart(of: bytes) - 1))))
         guard let slot = lookUp(bytes, UInt32(truncatingIfNeeded: hash(bytes))) else { return }
         if childCount(of: NodeIndex(rawValue: slot)) > 0 { deleteDescendants(of: slot, zxid, &effects) }
-        deleteLeaf(slot, path, &effects)
+        deleteLeaf(slot, bytes, &effects)
     }
 
     /// A node that is deleted has no children unless the snapshot was fuzzy; then they come back when their create is
@@ -170,18 +171,20 @@ extension DataTree {
             let span = path.utf8.span
             let isCounted = Self.isCounted(span.extracting(0..<(Self.nameStart(of: span) - 1)))
             advanceChildZxid(of: parent, zxid, isCounted: isCounted)
-            deleteLeaf(slot, path, &effects)
+            deleteLeaf(slot, span, &effects)
             slot = parent
         }
     }
 
-    private mutating func deleteLeaf(_ slot: UInt32, _ path: NodePath, _ effects: inout TreeEffects) {
+    private mutating func deleteLeaf(_ slot: UInt32, _ path: Span<UInt8>, _ effects: inout TreeEffects) {
         willChange(slot)
-        effects.record(.deleted(path, acl: closedACL(of: slot), parentACL: closedACL(of: nodes[slot].parent)))
+        effects.record(at: path) {
+            .deleted($0, acl: closedACL(of: slot), parentACL: closedACL(of: nodes[slot].parent))
+        }
         let bytes = dataLength(of: NodeIndex(rawValue: slot))
-        remove(slot, path: path.utf8.span)
-        quotaNodeDeleted(path.utf8.span)
-        updateQuota(of: path.utf8.span, bytes: -bytes, nodes: -1)
+        remove(slot, path: path)
+        quotaNodeDeleted(path)
+        updateQuota(of: path, bytes: -bytes, nodes: -1)
     }
 
     private mutating func advanceChildZxid(of parent: UInt32, _ zxid: Zxid, isCounted: Bool) {
@@ -195,34 +198,36 @@ extension DataTree {
     // MARK: Set
 
     private mutating func applySetData(
-        _ path: NodePath, _ data: [UInt8]?, _ version: Int32, _ header: TransactionHeader,
+        _ set: ChangeRecord, _ path: Span<UInt8>, _ data: Span<UInt8>, _ header: TransactionHeader,
         _ effects: inout TreeEffects
-    ) {
-        guard let slot = find(path)?.rawValue else { return }
+    ) -> UInt32? {
+        guard let slot = find(path)?.rawValue else { return nil }
         willChange(slot)
         // The root's path counts as empty.
-        let bytes = path.utf8.span.extracting(last: slot == Self.root ? 0 : path.utf8.count)
-        let isCounted = Self.isCounted(bytes)
-        removeDigest(slot, isCounted: isCounted)
-        let difference = (data?.count ?? 0) - dataLength(of: NodeIndex(rawValue: slot))
-        replaceData(of: slot, path: bytes, with: data)
-        let side = ensureSide(of: slot)
-        sides[side].version = version
-        sides[side].mzxid = header.zxid.rawValue
-        sides[side].mtime = header.timeMilliseconds
-        addDigest(slot, isCounted: isCounted)
+        let bytes = path.extracting(last: slot == Self.root ? 0 : path.count)
+        let (old, side) = (nodes[slot], ensureSide(of: slot))
+        let difference = data.count - Int(max(0, old.dataBytes))
+        var stat = storedStat(of: NodeIndex(rawValue: slot))
+        let isCounted = options.digestEnabled && Self.isCounted(bytes)
+        if isCounted { digestSum &-= UInt64(Self.nodeDigest(content: old.contentChecksum, stat)) }
+        replaceData(of: slot, path: bytes, with: data, isNull: set.data == nil)
+        (stat.version, stat.mzxid, stat.mtime) = (set.number, header.zxid, header.timeMilliseconds)
+        sides[side].set(stat)
+        if isCounted { digestSum &+= UInt64(Self.nodeDigest(content: nodes[slot].contentChecksum, stat)) }
         updateQuota(of: bytes, bytes: difference, nodes: 0)
-        effects.record(.dataChanged(path, acl: closedACL(of: slot)))
+        effects.record(at: path) { .dataChanged($0, acl: closedACL(of: slot)) }
+        return slot
     }
 
-    private mutating func applySetACL(_ path: NodePath, _ acl: [ACL], _ version: Int32) {
-        guard let slot = find(path)?.rawValue else { return }
+    private mutating func applySetACL(_ path: Span<UInt8>, _ acl: [ACL], _ version: Int32) -> UInt32? {
+        guard let slot = find(path)?.rawValue else { return nil }
         willChange(slot)
-        let isCounted = Self.isCounted(path.utf8.span)
+        let isCounted = Self.isCounted(path)
         removeDigest(slot, isCounted: isCounted)
         replaceACL(of: slot, with: acl)
         sides[ensureSide(of: slot)].aversion = version
         addDigest(slot, isCounted: isCounted)
+        return slot
     }
 
     private mutating func replaceACL(of slot: UInt32, with acl: [ACL]) {
@@ -238,8 +243,8 @@ extension DataTree {
     private mutating func closeSession(
         _ header: TransactionHeader, _ paths: [NodePath], _ effects: inout TreeEffects
     ) {
-        for path in paths { applyDelete(path, header.zxid, &effects) }
-        for path in ephemerals(of: header.session) { applyDelete(path, header.zxid, &effects) }
+        for path in paths { applyDelete(path.utf8.span, header.zxid, &effects) }
+        for path in ephemerals(of: header.session) { applyDelete(path.utf8.span, header.zxid, &effects) }
         sessions[header.session] = nil
         owners.forget(header.session)
         effects.record(.sessionClosed(header.session))
@@ -247,17 +252,19 @@ extension DataTree {
 
     // MARK: Digest
 
-    private mutating func compareDigest(_ transaction: Transaction, _ effects: inout TreeEffects) {
+    private mutating func finish(_ zxid: Zxid, expecting digest: TreeDigest?, _ effects: inout TreeEffects) {
+        // Only now: a multi is one step (ZOOKEEPER-3127).
+        if zxid > lastProcessed { lastProcessed = zxid }
         guard options.digestEnabled else { return }
         if let fuzzy = fuzzyUntil {
             // Until the end of the fuzzy stretch the tree is newer than its zxid; there the snapshot's digest must fit.
-            guard transaction.header.zxid >= fuzzy.zxid else { return }
+            guard zxid >= fuzzy.zxid else { return }
             fuzzyUntil = nil
-            guard transaction.header.zxid == fuzzy.zxid, let digest = fuzzy.digest else { return }
-            return compare(digest, transaction.header.zxid, &effects)
+            guard zxid == fuzzy.zxid, let digest = fuzzy.digest else { return }
+            return compare(digest, zxid, &effects)
         }
-        guard let digest = transaction.digest else { return }
-        compare(digest, transaction.header.zxid, &effects)
+        guard let digest else { return }
+        compare(digest, zxid, &effects)
     }
 
     private func compare(_ expected: TreeDigest, _ zxid: Zxid, _ effects: inout TreeEffects) {

@@ -128,13 +128,11 @@ extension DataTree {
         nodes[Self.root].acl = acl
         nodes[Self.root].czxid = stat.czxid.rawValue
         nodes[Self.root].ctime = stat.ctime
-        var bytes: [UInt8]?
         if let data {
-            var copy = [UInt8](repeating: 0, count: data.count)
-            ByteRuns.copy(data, into: &copy, at: 0)
-            bytes = copy
+            replaceData(of: Self.root, path: Span(), with: data)
+        } else {
+            replaceData(of: Self.root, path: Span(), with: Span(), isNull: true)
         }
-        replaceData(of: Self.root, path: Span(), with: bytes)
         setSide(of: Self.root, stat)
         addDigest(Self.root, isCounted: true)
     }

@@ -84,16 +84,14 @@ extension DataTree {
     }
 
     /// Replaces the data and with it the content's checksum; the caller sees to the digest.
-    mutating func replaceData(of slot: UInt32, path: Span<UInt8>, with data: [UInt8]?) {
-        let old = Int(max(0, nodes[slot].dataBytes))
-        let new = data?.count ?? 0
-        let nameBytes = Int(nodes[slot].nameBytes)
-        let bytes = data ?? []
-        nodes[slot].block = blocks.replaceData(
-            in: nodes[slot].block, nameCount: nameBytes, oldCount: old, with: bytes.span)
-        nodes[slot].dataBytes = data == nil ? -1 : Int32(clamping: new)
-        approximateDataSize += new - old
-        if options.digestEnabled { nodes[slot].contentChecksum = Self.contentChecksum(path: path, data: bytes.span) }
+    mutating func replaceData(of slot: UInt32, path: Span<UInt8>, with data: Span<UInt8>, isNull: Bool = false) {
+        var node = nodes[slot]
+        let old = Int(max(0, node.dataBytes))
+        node.block = blocks.replaceData(in: node.block, nameCount: Int(node.nameBytes), oldCount: old, with: data)
+        node.dataBytes = isNull ? -1 : Int32(clamping: data.count)
+        if options.digestEnabled { node.contentChecksum = Self.contentChecksum(path: path, data: data) }
+        nodes[slot] = node
+        approximateDataSize += data.count - old
     }
 
     private mutating func takeSlot(_ record: NodeRecord) -> UInt32 {
@@ -250,29 +248,16 @@ extension DataTree {
         return side
     }
 
-    mutating func setSide(of slot: UInt32, _ stat: StoredStat) {
-        let side = ensureSide(of: slot)
-        sides[side].mzxid = stat.mzxid.rawValue
-        sides[side].mtime = stat.mtime
-        sides[side].pzxid = stat.pzxid.rawValue
-        sides[side].version = stat.version
-        sides[side].aversion = stat.aversion
-        sides[side].childCreates = stat.childCreates
-    }
+    mutating func setSide(of slot: UInt32, _ stat: StoredStat) { sides[ensureSide(of: slot)].set(stat) }
 
     // MARK: Digest
 
     /// The digest of a node by the rule of version 2. Cost: the stat only, while digests are on.
     package func digest(of node: NodeIndex) -> UInt32 {
         if options.digestEnabled {
-            return Self.finish(nodes[node.rawValue].contentChecksum, storedStat(of: node))
+            return Self.nodeDigest(content: nodes[node.rawValue].contentChecksum, storedStat(of: node))
         }
         return Self.nodeDigest(path: path(of: node), data: data(of: node), stat: storedStat(of: node))
-    }
-
-    /// The digest that a node would have with another stat. Only while digests are on.
-    package func digest(of node: NodeIndex, with stat: StoredStat) -> UInt32 {
-        Self.finish(nodes[node.rawValue].contentChecksum, stat)
     }
 
     /// The digest that a node would have.
@@ -280,9 +265,10 @@ extension DataTree {
     package static func nodeDigest(path: NodePath, data: [UInt8]?, stat: StoredStat) -> UInt32 {
         let bytes = path.utf8.count == 1 && path.utf8[0] == slash ? [] : path.utf8
         let data = data ?? []
-        return finish(contentChecksum(path: bytes.span, data: data.span), stat)
+        return nodeDigest(content: contentChecksum(path: bytes.span, data: data.span), stat)
     }
 
+    /// - Parameter path: empty for the root.
     static func contentChecksum(path: Span<UInt8>, data: Span<UInt8>) -> UInt32 {
         var crc = CRC32()
         crc.update(path)
@@ -290,13 +276,16 @@ extension DataTree {
         return crc.value
     }
 
-    private static func finish(_ contentChecksum: UInt32, _ stat: StoredStat) -> UInt32 {
+    static func nodeDigest(content contentChecksum: UInt32, _ stat: StoredStat) -> UInt32 {
         var crc = CRC32(resuming: contentChecksum)
         crc.update(stat)
         return crc.value
     }
 
-    func digestValue(_ slot: UInt32) -> UInt64 { UInt64(digest(of: NodeIndex(rawValue: slot))) }
+    @inline(__always)
+    private func digestValue(_ slot: UInt32) -> UInt64 {
+        UInt64(Self.nodeDigest(content: nodes[slot].contentChecksum, storedStat(of: NodeIndex(rawValue: slot))))
+    }
 
     mutating func addDigest(_ slot: UInt32, isCounted: Bool) {
         guard options.digestEnabled, isCounted else { return }

@@ -3,6 +3,7 @@ import ConclaveCore
 /// What requests read. Indexes must come from ``find(_:)-(NodePath)`` and lose their meaning with the next apply.
 extension DataTree {
     /// The stat as clients see it.
+    @inline(__always)
     package func stat(of node: NodeIndex) -> Stat {
         let stored = storedStat(of: node)
         let children = Int32(truncatingIfNeeded: childCount(of: node))
@@ -18,20 +19,18 @@ extension DataTree {
     }
 
     /// The stat as snapshots and digests see it.
+    @inline(__always)
     package func storedStat(of node: NodeIndex) -> StoredStat {
-        let slot = node.rawValue
-        let (czxid, ctime) = (nodes[slot].czxid, nodes[slot].ctime)
-        let owner = owners.stored(nodes[slot].owner)
-        let side = nodes[slot].side
-        guard side != NodeRecord.none else {
-            return StoredStat(
-                czxid: Zxid(rawValue: czxid), mzxid: Zxid(rawValue: czxid), ctime: ctime, mtime: ctime, version: 0,
-                childCreates: 0, aversion: 0, owner: owner, pzxid: Zxid(rawValue: czxid))
-        }
+        let record = nodes[node.rawValue]
+        let side =
+            record.side == NodeRecord.none
+            ? SideRecord(mzxid: record.czxid, mtime: record.ctime, pzxid: record.czxid) : sides[record.side]
         return StoredStat(
-            czxid: Zxid(rawValue: czxid), mzxid: Zxid(rawValue: sides[side].mzxid), ctime: ctime,
-            mtime: sides[side].mtime, version: sides[side].version, childCreates: sides[side].childCreates,
-            aversion: sides[side].aversion, owner: owner, pzxid: Zxid(rawValue: sides[side].pzxid))
+            czxid: Zxid(rawValue: record.czxid), mzxid: Zxid(rawValue: side.mzxid), ctime: record.ctime,
+            mtime: side.mtime,
+            version: side.version, childCreates: side.childCreates, aversion: side.aversion,
+            owner: owners.stored(record.owner),
+            pzxid: Zxid(rawValue: side.pzxid))
     }
 
     /// A copy of the data; `nil` for null data.
@@ -104,6 +103,7 @@ extension DataTree {
         node.rawValue == Self.root ? nil : NodeIndex(rawValue: nodes[node.rawValue].parent)
     }
 
+    @inline(__always)
     package func childCount(of node: NodeIndex) -> Int {
         let side = nodes[node.rawValue].side
         return side == NodeRecord.none ? 0 : Int(sides[side].childCount)

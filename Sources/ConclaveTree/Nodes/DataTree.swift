@@ -71,7 +71,7 @@ package struct DataTree: Sendable {
             + table.allocatedBytes + blocks.allocatedBytes
     }
 
-    func insertedStat(_ zxid: Zxid, _ time: Int64, owner: Int64) -> StoredStat {
+    static func insertedStat(_ zxid: Zxid, _ time: Int64, owner: Int64) -> StoredStat {
         StoredStat(
             czxid: zxid, mzxid: zxid, ctime: time, mtime: time, version: 0, childCreates: 0, aversion: 0, owner: owner,
             pzxid: zxid)
@@ -97,7 +97,7 @@ package struct DataTree: Sendable {
         var missing: [NodePath] = []
         for (path, acl, aversion) in builtIn where find(path) == nil {
             guard let parentPath = path.parent, let parent = find(parentPath) else { continue }
-            var stat = insertedStat(.zero, 0, owner: 0)
+            var stat = Self.insertedStat(.zero, 0, owner: 0)
             stat.aversion = aversion
             let slot = acls.retain(acl)
             insert(path.utf8.span, under: parent.rawValue, data: [], acl: slot, stat: stat)

@@ -51,4 +51,9 @@ struct SideRecord: Sendable {
     var firstChild = NodeRecord.none
     /// The node's place among the members of its owner.
     var memberPlace = NodeRecord.none
+
+    mutating func set(_ stat: StoredStat) {
+        (mzxid, mtime, pzxid) = (stat.mzxid.rawValue, stat.mtime, stat.pzxid.rawValue)
+        (version, aversion, childCreates) = (stat.version, stat.aversion, stat.childCreates)
+    }
 }

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// What applying transactions has brought about, in order: what watchers and the session tracker must hear.
 ///
@@ -24,12 +25,14 @@ package struct TreeEffects: Sendable {
     package internal(set) var effects: [Effect] = []
     /// The latest mismatch since ``removeAll()``.
     package internal(set) var digestMismatch: DigestMismatch?
-    /// For each part of a multi, the stat of the node that it made or changed, as it was directly afterwards.
+    /// For each change, the stat of the node that it made or changed, as it was directly afterwards.
     package internal(set) var partStats: [Stat?] = []
-    /// Whether to collect them: only those who answer clients from transactions need them.
+    /// Whether to collect them: only a reply to a client needs them.
     package var recordsPartStats = false
     /// Without it ``effects`` stays empty, as befits a replay.
     package var isRecording: Bool
+    /// The memory of the paths of the first effects.
+    private var paths = [ByteWriter](repeating: ByteWriter(), count: 16)
 
     package init(isRecording: Bool = true) { self.isRecording = isRecording }
 
@@ -38,7 +41,20 @@ package struct TreeEffects: Sendable {
     package mutating func removeAll() {
         if !effects.isEmpty { effects.removeAll(keepingCapacity: true) }
         digestMismatch = nil
-        if !partStats.isEmpty { partStats.removeAll(keepingCapacity: true) }
+        while !partStats.isEmpty { partStats.removeLast() }
+    }
+
+    /// For an effect on a node.
+    @inline(__always)
+    mutating func record(at path: Span<UInt8>, _ effect: (NodePath) -> Effect) {
+        if isRecording { effects.append(effect(copy(path))) }
+    }
+
+    private mutating func copy(_ path: Span<UInt8>) -> NodePath {
+        guard effects.count < paths.count, path.count <= 1_024 else { return NodePath(copying: path) }
+        paths[effects.count].bytes.removeAll(keepingCapacity: true)
+        paths[effects.count].writeSpan(path)
+        return NodePath(utf8: paths[effects.count].bytes)
     }
 
     @inline(__always)

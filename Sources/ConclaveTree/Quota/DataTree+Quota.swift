@@ -45,7 +45,8 @@ extension DataTree {
 
     private mutating func rewrite(_ slot: UInt32, path: [UInt8], with usage: QuotaLimits) {
         willChange(slot)
-        replaceData(of: slot, path: path.span, with: usage.encoded)
+        let data = usage.encoded
+        replaceData(of: slot, path: path.span, with: data.span)
     }
 
     /// Registers the path of new limits; computes usage where the node for it appears.

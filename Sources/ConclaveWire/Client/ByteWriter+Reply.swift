@@ -19,21 +19,6 @@ extension ByteWriter {
         return count - 16
     }
 
-    /// A whole reply without a body: 20 bytes.
-    @inlinable
-    package mutating func writeReplyFrame(xid: Int32, zxid: Zxid, error: ZooKeeperError.Code = .ok) {
-        let length = UInt32(16).bigEndian
-        writeWords((length, xid.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, error.rawValue.word))
-    }
-
-    /// A whole reply whose body is a stat: 88 bytes.
-    @inlinable
-    package mutating func writeReplyFrame(xid: Int32, zxid: Zxid, stat: Stat) {
-        let length = UInt32(16 + 68).bigEndian
-        writeWords((length, xid.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, UInt32(0)))
-        writeStat(stat)
-    }
-
     /// A whole notification. The same bytes go to every watcher: write once, append often.
     ///
     /// - Parameter zxid: of the transaction that has fired it; -1 if that is not known.

@@ -3,7 +3,7 @@ import ConclaveCore
 extension ClientRequest {
     /// Reads what follows the header. Bytes behind the body are left alone, as the reference does.
     ///
-    /// - Throws: `.invalid` for an operation that clients do not send (see ``OperationCode/isClientRequest``).
+    /// - Throws: `.invalid` for an operation that clients do not send.
     package static func decode(
         _ operation: OperationCode, from reader: inout ByteReader
     ) throws(DecodingError) -> ClientRequest {

@@ -71,19 +71,3 @@ package enum ClientRequest: Equatable, Sendable {
         }
     }
 }
-
-extension OperationCode {
-    /// Whether ``ClientRequest/decode(_:from:)`` knows the operation. What it does not know, servers answer with
-    /// unimplemented instead of a marshalling error.
-    package var isClientRequest: Bool {
-        switch self {
-        case .create, .create2, .createContainer, .createTTL, .delete, .exists, .getData, .setData, .getACL, .setACL,
-            .getChildren, .getChildren2, .sync, .ping, .check, .multi, .multiRead, .reconfig, .checkWatches,
-            .removeWatches,
-            .auth, .sasl, .setWatches, .setWatches2, .getEphemerals, .getAllChildrenNumber, .addWatch, .whoAmI,
-            .closeSession:
-            true
-        default: false
-        }
-    }
-}

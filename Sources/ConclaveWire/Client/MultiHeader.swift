@@ -28,8 +28,7 @@ package struct MultiHeader: Equatable, Sendable {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeInt32(type.rawValue)
-        writer.writeBool(isDone)
+        writer.writeWords((type.rawValue.word, UInt8(isDone ? 1 : 0)))
         writer.writeInt32(error.rawValue)
     }
 }

@@ -1,37 +1,109 @@
 import ConclaveCore
 
-/// A transaction with the bytes it is logged and proposed as: header, record, and the digest where there is one.
+/// A transaction as the bytes that are logged, proposed and applied: header, record, and the digest where there is one.
 ///
-/// The bytes are made once and shared by the log, all followers, and whoever catches up later. A class, because it goes from
-/// queue to queue on its way: each place counts one reference instead of copying every field of the transaction.
-package final class Proposal: Equatable, Sendable {
+/// The bytes are made once and shared by the log, the tree, all followers, and whoever catches up later. They are always well-formed.
+package struct Proposal: Equatable, Sendable {
     package let zxid: Zxid
-    /// As ``TransactionCodec`` writes it.
-    package let body: [UInt8]
-    package let transaction: Transaction
+    /// May hold other transactions too, see ``ProposalEncoder``.
+    package let buffer: [UInt8]
+    /// Where this one lies in the buffer.
+    package let range: Range<Int>
 
-    /// Joins a transaction and its bytes, which the caller has just made or read.
-    package init(_ transaction: Transaction, body: [UInt8]) {
-        zxid = transaction.header.zxid
-        self.body = body
-        self.transaction = transaction
+    init(_ zxid: Zxid, at range: Range<Int>, of buffer: [UInt8]) {
+        self.zxid = zxid
+        self.range = range
+        self.buffer = buffer
     }
 
-    package convenience init(_ transaction: Transaction) {
+    package init(_ transaction: Transaction) {
         var writer = ByteWriter(capacity: TransactionCodec.usualBytes(transaction.change))
         TransactionCodec.encode(transaction, into: &writer)
-        self.init(transaction, body: writer.bytes)
+        self.init(transaction.header.zxid, at: 0..<writer.count, of: writer.bytes)
     }
 
-    /// Reads the data of a PROPOSAL or INFORM.
-    package convenience init(body: [UInt8]?) throws(DecodingError) {
+    /// Checks the data of a PROPOSAL or INFORM.
+    package init(body: [UInt8]?) throws(DecodingError) {
         guard let body else { throw .null("proposal") }
         var reader = ByteReader(body)
-        self.init(try TransactionCodec.decode(&reader), body: body)
+        let (header, operation) = try TransactionCodec.decodeHeader(&reader)
+        self.init(header.zxid, at: body.indices, of: body)
+        if changesSession {
+            _ = try TransactionCodec.decodeChange(operation, from: &reader)
+        } else {
+            try ChangeRecord.forEach(in: operation, &reader) { _, _ in }
+        }
+        if !reader.isAtEnd { _ = try TransactionCodec.decodeDigest(from: &reader) }
+    }
+
+    package var header: TransactionHeader {
+        TransactionHeader(
+            session: SessionID(rawValue: field(at: 0)), cxid: field(at: 8), zxid: zxid, timeMilliseconds: field(at: 20))
+    }
+
+    package var operation: OperationCode { OperationCode(rawValue: field(at: 28)) }
+    package var byteCount: Int { range.count }
+    /// As ``TransactionCodec`` writes it. Cost: a copy.
+    package var body: [UInt8] { Array(buffer[range]) }
+    /// Whether it creates or closes a session. All others consist of ``ChangeRecord``s.
+    package var changesSession: Bool { operation == .createSession || operation == .closeSession }
+
+    /// Cost: decodes it, with a copy of every path and value.
+    package var transaction: Transaction {
+        var reader = ByteReader(buffer, in: range)
+        do { return try TransactionCodec.decode(&reader) } catch { malformed(error) }
+    }
+
+    /// Whether it is a multi with a part that has failed. Nothing of such a one is applied.
+    package var isFailedMulti: Bool {
+        guard operation == .multi else { return false }
+        var reader = records
+        do {
+            for _ in 0..<(try reader.readCount(minimumElementBytes: 8)) {
+                if try reader.readInt32() == OperationCode.error.rawValue { return true }
+                _ = try reader.readRange()
+            }
+        } catch { malformed(error) }
+        return false
+    }
+
+    /// Reads its records, whose ranges are those of ``buffer``. Not if it ``changesSession``.
+    /// - Returns: the digest after them.
+    @discardableResult
+    package func forEachRecord(_ body: (ChangeRecord, [ACL]?) -> Void) -> TreeDigest? {
+        var reader = records
+        do {
+            try ChangeRecord.forEach(in: operation, &reader, body)
+            return reader.isAtEnd ? nil : try TransactionCodec.decodeDigest(from: &reader)
+        } catch { malformed(error) }
+    }
+
+    /// Appends a PROPOSAL or an INFORM that carries it.
+    package func encode(as kind: QuorumPacket.Kind, into writer: inout ByteWriter) {
+        writer.writeWords(
+            (kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, Int32(byteCount).word),
+            then: buffer.span.extracting(range))
+        writer.writeInt32(-1)
     }
 
     package static func == (one: Proposal, other: Proposal) -> Bool {
-        one === other || (one.body == other.body && one.transaction == other.transaction)
+        one.buffer[one.range] == other.buffer[other.range]
+    }
+
+    @inline(__always)
+    private func field<Number: FixedWidthInteger & BitwiseCopyable>(at offset: Int) -> Number {
+        // SAFETY: Every proposal begins with a whole header, and only fields of that are asked for.
+        Number(
+            bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(
+                fromUncheckedByteOffset: range.lowerBound &+ offset, as: Number.self))
+    }
+
+    private var records: ByteReader {
+        ByteReader(buffer, in: (range.lowerBound + TransactionCodec.headerBytes)..<range.upperBound)
+    }
+
+    private func malformed(_ error: DecodingError) -> Never {
+        preconditionFailure("transaction \(zxid) was encoded or checked here, and cannot be read: \(error)")
     }
 }
 

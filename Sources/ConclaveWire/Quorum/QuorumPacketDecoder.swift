@@ -107,6 +107,7 @@ package struct QuorumPacketDecoder: Sendable {
     }
 
     /// Reads a number and steps behind it; `nil`, with `wanted` raised, if it is not there yet.
+    @inline(__always)
     private mutating func int32(at position: inout Int) -> Int32? {
         guard position + 4 <= buffer.count else {
             wanted = position + 4 - start

@@ -46,5 +46,11 @@ package enum LogFormat {
         writer.writeByte(endOfEntry)
     }
 
+    /// The same for a transaction that is encoded already.
+    package static func writeEntry(_ encoded: Span<UInt8>, into writer: inout ByteWriter) {
+        writer.writeWords((UInt32(0), Adler32.checksum(encoded).bigEndian, Int32(encoded.count).word), then: encoded)
+        writer.writeByte(endOfEntry)
+    }
+
     static func hexadecimal(_ value: Int32) -> String { "0x" + String(UInt32(bitPattern: value), radix: 16) }
 }

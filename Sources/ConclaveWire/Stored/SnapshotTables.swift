@@ -34,14 +34,6 @@ extension SnapshotCodec {
         writer.writeInt32(session.timeoutMilliseconds)
     }
 
-    package static func readSessions(from reader: inout ByteReader) throws(DecodingError) -> [SnapshotSession] {
-        let count = try reader.readCount(minimumElementBytes: 12)
-        var sessions: [SnapshotSession] = []
-        sessions.reserveCapacity(count)
-        for _ in 0..<count { sessions.append(try readSession(from: &reader)) }
-        return sessions
-    }
-
     package static func readSession(from reader: inout ByteReader) throws(DecodingError) -> SnapshotSession {
         SnapshotSession(id: SessionID(rawValue: try reader.readInt64()), timeoutMilliseconds: try reader.readInt32())
     }
@@ -54,14 +46,6 @@ extension SnapshotCodec {
     package static func writeACLEntry(_ entry: SnapshotACL, into writer: inout ByteWriter) {
         writer.writeInt64(entry.key)
         writer.writeACL(entry.acl)
-    }
-
-    package static func readACLTable(from reader: inout ByteReader) throws(DecodingError) -> [SnapshotACL] {
-        let count = try reader.readCount(minimumElementBytes: 12)
-        var table: [SnapshotACL] = []
-        table.reserveCapacity(count)
-        for _ in 0..<count { table.append(try readACLEntry(from: &reader)) }
-        return table
     }
 
     package static func readACLEntry(from reader: inout ByteReader) throws(DecodingError) -> SnapshotACL {

@@ -35,14 +35,15 @@ package enum TransactionCodec {
 
     /// 32 bytes.
     package static func encode(
-        _ header: TransactionHeader, type: OperationCode, into writer: inout ByteWriter
+        _ header: TransactionHeader, type: OperationCode, then bytes: Span<UInt8> = Span(),
+        into writer: inout ByteWriter
     ) {
         writer.writeWords(
             (
                 header.session.rawValue.upperWord, header.session.rawValue.lowerWord, header.cxid.word,
                 header.zxid.rawValue.upperWord, header.zxid.rawValue.lowerWord,
                 header.timeMilliseconds.upperWord, header.timeMilliseconds.lowerWord, type.rawValue.word
-            ))
+            ), then: bytes)
     }
 
     /// 12 bytes.
@@ -53,39 +54,10 @@ package enum TransactionCodec {
     /// Appends the record of a change, without header and digest.
     package static func encode(_ change: Change, into writer: inout ByteWriter) {
         switch change {
-        case .create(let create): encode(create, into: &writer)
-        case .delete(let path), .deleteContainer(let path): writer.writePath(path)
-        case .setData(let path, let data, let version), .reconfigure(let path, let data, let version):
-            writer.writePath(path)
-            writer.writeBuffer(data)
-            writer.writeInt32(version)
-        case .setACL(let path, let acl, let version):
-            writer.writePath(path)
-            writer.writeACL(acl)
-            writer.writeInt32(version)
         case .createSession(let timeoutMilliseconds): writer.writeInt32(timeoutMilliseconds)
-        case .closeSession(let paths):
-            if let paths { writer.writePaths(paths) }
-        case .error(let code): writer.writeInt32(code)
+        case .closeSession(let paths): if let paths { writer.writePaths(paths) }
         case .multi(let parts): encode(parts, into: &writer)
-        case .check(let path, let version):
-            writer.writePath(path)
-            writer.writeInt32(version)
-        }
-    }
-
-    private static func encode(_ create: CreateChange, into writer: inout ByteWriter) {
-        writer.writePath(create.path)
-        writer.writeBuffer(create.data)
-        writer.writeACL(create.acl)
-        switch create.form {
-        case .create, .create2:
-            writer.writeBool(create.isEphemeral)
-            writer.writeInt32(create.parentChildCreates)
-        case .container: writer.writeInt32(create.parentChildCreates)
-        case .timeToLive:
-            writer.writeInt32(create.parentChildCreates)
-            writer.writeInt64(create.timeToLiveMilliseconds)
+        default: change.withRecord { $0.encode(path: $1, $2, $3, into: &writer) }
         }
     }
 

@@ -2,7 +2,7 @@ import ConclaveCore
 
 extension ByteReader {
     /// Where a path lies within the reader's bytes; null throws.
-    @inlinable
+    @inlinable @inline(__always)
     package mutating func readPathRange() throws(DecodingError) -> Range<Int> {
         guard let range = try readRange() else { throw .null("path") }
         return range
@@ -79,14 +79,12 @@ extension ByteWriter {
     /// The length and bytes of a part of another buffer.
     @inlinable
     package mutating func writeBuffer(_ value: Span<UInt8>) {
-        writeInt32(Int32(value.count))
-        writeSpan(value)
+        writeWords(Int32(value.count).word, then: value)
     }
 
     /// Bytes without a length.
     @inlinable
     package mutating func writeSpan(_ value: Span<UInt8>) {
-        // SAFETY: The pointer does not leave the closure.
-        unsafe value.withUnsafeBufferPointer { unsafe bytes.append(contentsOf: $0) }
+        writeWords((), then: value)
     }
 }

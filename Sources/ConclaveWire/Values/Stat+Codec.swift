@@ -12,13 +12,6 @@ extension Int32 {
 }
 
 extension ByteWriter {
-    /// The bytes of a record of fixed size, made of words without padding.
-    @inlinable
-    mutating func writeWords<Words: BitwiseCopyable>(_ words: Words) {
-        // SAFETY: The pointer does not leave the closure, and tuples of words have no padding.
-        unsafe Swift.withUnsafeBytes(of: words) { unsafe bytes.append(contentsOf: $0) }
-    }
-
     /// 68 bytes.
     @inlinable
     package mutating func writeStat(_ stat: Stat) {

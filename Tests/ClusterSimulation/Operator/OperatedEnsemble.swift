@@ -112,21 +112,20 @@ final class OperatedEnsemble {
     func serve(_ server: OperatedServer) {
         var isBusy = server.isRunning
         while isBusy {
-            server.replica?.turn(at: moment)
-            let actions = server.replica?.takeActions() ?? []
-            for action in actions { perform(action, of: server) }
-            _ = server.replica?.server.takeActions()
-            let connections = server.replica?.server.takeFlushable() ?? []
-            for connection in connections {
+            server.replica?.handle(.turn, at: moment)
+            var output = ReplicaOutput()
+            server.replica?.takeOutput(into: &output, endsTurn: false)
+            for action in output.actions { perform(action, of: server) }
+            for connection in output.flushable {
                 var bytes: [UInt8] = []
-                server.replica?.server.takeOutput(of: connection) {
-                    for index in $0.indices { bytes.append($0[index]) }
-                }
+                server.replica?.flush(connection) { sent, _ in bytes = sent }
                 onOutput(server, connection, bytes)
             }
-            isBusy = !actions.isEmpty || !connections.isEmpty
+            isBusy = !output.actions.isEmpty || !output.flushable.isEmpty
         }
-        while let order = server.replica?.nextOrder() {
+        var output = ReplicaOutput()
+        server.replica?.takeOutput(into: &output, endsTurn: true)
+        for order in output.storage {
             server.diskBusyUntil =
                 max(server.diskBusyUntil, time) + (order.syncs ? random.between(0...settings.diskMilliseconds) : 0)
             plan(for: server, life: server.life, in: server.diskBusyUntil - time) { [unowned self] in
@@ -136,7 +135,7 @@ final class OperatedEnsemble {
         server.refresh()
     }
 
-    private func store(_ order: StorageOrder, at server: OperatedServer) {
+    private func store(_ order: StorageRequest, at server: OperatedServer) {
         do {
             guard let report = try server.performer?.perform(order) else { return }
             server.replica?.handle(.stored(report), at: moment)

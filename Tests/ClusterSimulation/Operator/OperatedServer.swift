@@ -117,10 +117,10 @@ final class OperatedServer {
 
 /// Mutating, so that they work in place.
 extension ReplicaMachine {
-    fileprivate mutating func glance() -> (Instant, Bool) { (nextDeadline, server.role.hasQuorum) }
+    fileprivate mutating func glance() -> (Instant, Bool) { (nextDeadline, servingRole.hasQuorum) }
 
     fileprivate mutating func shows(_ paths: [NodePath]) -> [Bool] {
-        let tree = server.tree
+        let tree = tree
         return paths.map { tree.find($0) != nil }
     }
 }

@@ -54,7 +54,7 @@ struct Operator {
             ledger.compareTrees()
         }
         mend(needsPerson: false)
-        guard let leader = members.first(where: { $0.replica?.server.role == .leader }) else { return 0 }
+        guard let leader = members.first(where: { $0.replica?.servingRole == .leader }) else { return 0 }
         return ledger.conclude(at: leader, mayLose: mayLose)
     }
 

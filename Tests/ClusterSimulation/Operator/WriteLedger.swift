@@ -45,7 +45,7 @@ final class WriteLedger {
     func write(at server: OperatedServer, isStray: Bool) {
         let path = NodePath("/write-\(1_000 + writes.count)")
         guard server.isServing, writes.count < 9_000,
-            let connection = server.replica?.server.connectionOpened(peer: "c:1", peerAddress: "c", at: ensemble.moment)
+            let connection = server.replica?.connectionOpened(peer: "c:1", peerAddress: "c", at: ensemble.moment)
         else { return }
         clients.removeAll { $0.life != $0.server.life }
         clients.append(Client(server: server, life: server.life, connection: connection, write: writes.count))
@@ -60,7 +60,7 @@ final class WriteLedger {
             operation: .create2, path: path, data: [], acl: .open, flags: 0, timeToLiveMilliseconds: 0)
         writer.writeRequestFrame(xid: 1, .create(create))
         writer.writeRequestFrame(xid: 2, .closeSession)
-        server.replica?.server.received(writer.bytes.span, on: connection, at: ensemble.moment)
+        server.replica?.received(writer.bytes.span, on: connection, at: ensemble.moment)
         ensemble.serve(server)
     }
 

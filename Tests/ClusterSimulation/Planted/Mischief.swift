@@ -148,7 +148,7 @@ extension ReplicaServer {
 
     mutating func endSessionEarly(_ world: borrowing World) {
         guard planted == .endsSessionsEarly, mischief.onceIn(20) else { return }
-        guard let session = replica?.server.tree.sessions.keys.min() else { return }
-        _ = replica?.server.expire(session, at: Self.moment(world, planted))
+        guard let session = replica?.tree.sessions.keys.min() else { return }
+        _ = replica?.expire(session, at: Self.moment(world, planted))
     }
 }

@@ -31,7 +31,7 @@ extension ReplicaServer {
         if let port = PeerPort(port) {
             peers[id] = Peer(link: link, port: port)
             replica?.handle(.accepted(id, port), at: Self.moment(world, planted))
-        } else if let connection = replica?.server.connectionOpened(
+        } else if let connection = replica?.connectionOpened(
             peer: "client:\(link.rawValue)", peerAddress: "client", at: Self.moment(world, planted))
         {
             clients[connection] = link
@@ -45,7 +45,7 @@ extension ReplicaServer {
         tap(received: bytes, on: link, &world)
         let id = LinkID(rawValue: link.rawValue)
         if let connection = connections[link] {
-            replica?.server.received(bytes, on: connection, at: Self.moment(world, planted))
+            replica?.received(bytes, on: connection, at: Self.moment(world, planted))
         } else if let port = peers[id]?.port {
             replica?.received(bytes, on: id, port, at: Self.moment(world, planted))
         }
@@ -58,7 +58,7 @@ extension ReplicaServer {
             clients[connection] = nil
             ungreeted.remove(connection)
             blocked.removeAll { $0 == connection }
-            replica?.server.connectionClosed(connection, at: Self.moment(world, planted))
+            replica?.handle(.closed, on: connection, at: Self.moment(world, planted))
         } else if let peer = peers.removeValue(forKey: id) {
             tap(closed: peer, &world)
             replica?.handle(.closed(id, peer.port), at: Self.moment(world, planted))
@@ -117,8 +117,10 @@ extension ReplicaServer {
     mutating func serveClients(_ world: inout World) {
         hasClientWork = false
         performClientActions(&world)
-        while let flushable = replica?.server.takeFlushable(), !flushable.isEmpty {
-            for connection in flushable { flush(connection, &world) }
+        while case let flushable = take({ exchange(&$0.flushable, with: []) }), !flushable.isEmpty {
+            for (index, connection) in flushable.enumerated() where !flushable[..<index].contains(connection) {
+                flush(connection, &world)
+            }
             performClientActions(&world)
             // Whatever that brought about is for the next turn.
             hasClientWork = true
@@ -126,7 +128,7 @@ extension ReplicaServer {
     }
 
     private mutating func performClientActions(_ world: inout World) {
-        while let actions = replica?.server.takeActions(), !actions.isEmpty {
+        while case let actions = take({ exchange(&$0.clients, with: []) }), !actions.isEmpty {
             hasClientWork = true
             for action in actions {
                 switch action {
@@ -138,12 +140,12 @@ extension ReplicaServer {
                     connections[link] = nil
                     ungreeted.remove(connection)
                     blocked.removeAll { $0 == connection }
-                    replica?.server.connectionClosed(connection, at: Self.moment(world, planted))
+                    replica?.handle(.closed, on: connection, at: Self.moment(world, planted))
                 case .command(_, let connection):
                     guard let link = clients[connection] else { continue }
                     world.send(Array("rw".utf8), on: link)
-                    replica?.server.answer("", to: connection)
-                case .pauseReading, .resumeReading: break
+                    replica?.handle(.answered(""), on: connection, at: Self.moment(world, planted))
+                case .pauseReading, .resumeReading, .judgeKerberos: break
                 case .note(let event): observe(event, &world)
                 }
             }
@@ -154,15 +156,12 @@ extension ReplicaServer {
         guard let link = clients[connection], !blocked.contains(connection) else { return }
         guard world.hasRoom(link) else { return blocked.append(connection) }
         sendOutput(of: connection, on: link, &world)
-        replica?.server.outputDrained(connection, at: Self.moment(world, planted))
+        replica?.handle(.drained, on: connection, at: Self.moment(world, planted))
     }
 
     private mutating func sendOutput(of connection: ConnectionID, on link: Link, _ world: inout World) {
         var output: [UInt8] = []
-        replica?.server.takeOutput(of: connection) { bytes in
-            output.reserveCapacity(bytes.count)
-            for index in bytes.indices { output.append(bytes[index]) }
-        }
+        replica?.flush(connection) { bytes, _ in output += bytes }
         world.tap(.answered(output, link.connection))
         guard !output.isEmpty else { return }
         if ungreeted.remove(connection) != nil {
@@ -173,7 +172,7 @@ extension ReplicaServer {
     }
 
     private func judge(greeting bytes: [UInt8], _ world: inout World) {
-        guard let told = ConnectResponse(beginning: bytes), let kept = replica?.server.tree.sessions[told.session],
+        guard let told = ConnectResponse(beginning: bytes), let kept = replica?.tree.sessions[told.session],
             told.timeoutMilliseconds != kept
         else { return }
         world.fail(

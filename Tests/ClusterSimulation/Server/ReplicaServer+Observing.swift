@@ -12,13 +12,13 @@ extension ReplicaServer {
         tap(role, &world)
         switch role {
         case .none, .readOnly:
-            observeApplied(through: replica?.server.servedThrough ?? .zero, &world)
+            observeApplied(through: replica?.served.through ?? .zero, &world)
             if shownThrough != nil { world.observe(.stoppedServing) }
             shownThrough = nil
         case .leader, .follower, .observer, .standalone:
             if role == .leader { world.observe(.activated(epoch: replica?.currentEpoch ?? 0)) }
-            let from = replica?.server.servedFrom ?? .zero
-            let isNow = from == replica?.server.tree.lastProcessed
+            let from = replica?.served.from ?? .zero
+            let isNow = from == replica?.tree.lastProcessed
             world.observe(.serving(through: from, digest: isNow ? digest : nil))
             shownThrough = from
             while let first = unapplied.first, first <= from { _ = unapplied.popFirst() }
@@ -27,9 +27,9 @@ extension ReplicaServer {
 
     /// Tells of what is to become of the history, before anybody hears of its effect.
     mutating func observeSteps(_ world: inout World) {
-        while let waiting = replica?.storage.waiting, observedSteps < waiting.count {
+        while observedSteps < replica?.waitingStepCount ?? 0, let step = replica?.waitingStep(observedSteps) {
             observedSteps += 1
-            observe(waiting[observedSteps - 1], &world)
+            observe(step, &world)
         }
     }
 
@@ -52,7 +52,7 @@ extension ReplicaServer {
             unapplied = RingBuffer()
             lastLogged = zxid
         case .replaceHistory:
-            let zxid = replica?.server.tree.lastProcessed ?? .zero
+            let zxid = replica?.tree.lastProcessed ?? .zero
             world.observe(.installed(through: zxid))
             unapplied = RingBuffer()
             lastLogged = zxid
@@ -93,13 +93,13 @@ extension ReplicaServer {
 
     /// Asked without a closure, which would be given a copy of the whole node.
     private var digest: UInt64? {
-        guard let digest = replica?.server.tree.digest else { return nil }
+        guard let digest = replica?.tree.digest else { return nil }
         return UInt64(bitPattern: digest)
     }
 
     /// Tells of everything that was applied and shown since the last call.
     mutating func observeApplied(_ world: inout World) {
-        guard shownThrough != nil, let last = replica?.server.tree.lastProcessed else { return }
+        guard shownThrough != nil, let last = replica?.tree.lastProcessed else { return }
         if last != shownThrough { world.tap(.delivered(through: last)) }
         observeApplied(through: last, &world)
     }
@@ -108,7 +108,7 @@ extension ReplicaServer {
         guard let shown = shownThrough, last > shown else { return }
         while let first = unapplied.first, first <= last {
             _ = unapplied.popFirst()
-            let isNow = first == replica?.server.tree.lastProcessed
+            let isNow = first == replica?.tree.lastProcessed
             world.observe(.applied(first, digest: isNow ? digest : nil))
         }
         shownThrough = last

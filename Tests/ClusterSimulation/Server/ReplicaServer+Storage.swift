@@ -8,8 +8,8 @@ import ConclaveWire
 /// What the storage threads do. Which of them gets on next is left to chance.
 extension ReplicaServer {
     package mutating func performStorage(world: inout World) {
-        let isChore = orders.isEmpty || !chores.isEmpty && world.random.chance(perMille: 500)
-        guard let order = isChore ? chores.popFirst() : orders.popFirst() else { return }
+        let isBackground = orders.isEmpty || !backgroundJobs.isEmpty && world.random.chance(perMille: 500)
+        guard let order = isBackground ? backgroundJobs.popFirst() : orders.popFirst() else { return }
         do throws(StorageError) {
             if let report = try perform(order, &world) { tell(report, &world) }
         } catch {
@@ -29,7 +29,8 @@ extension ReplicaServer {
         replica?.handle(.stored(report), at: Self.moment(world, planted))
     }
 
-    private mutating func perform(_ order: StorageOrder, _ world: inout World) throws(StorageError) -> StorageReport? {
+    private mutating func perform(_ order: StorageRequest, _ world: inout World) throws(StorageError) -> StorageReport?
+    {
         if let serial = order.neededRoom?.serial, world.random.chance(perMille: cluster.shortagePerMille) {
             return .snapshot(.postponed("the disk counts as full"), serial: serial)
         }
@@ -42,7 +43,7 @@ extension ReplicaServer {
             return .snapshot(.installed, serial: serial)
         case (.readHistory(let question), .handsOnGaps): return .historyRead(question.link, try gappy(question))
         default:
-            guard order.isChore else { return try performer?.perform(order) }
+            guard order.isBackground else { return try performer?.perform(order) }
             passDisk()
             defer { passDisk() }
             return try companion?.perform(order)
@@ -67,7 +68,7 @@ extension ReplicaServer {
     }
 }
 
-extension StorageOrder {
+extension StorageRequest {
     /// How much has to be written or read, about.
     var byteCount: Int {
         switch self {

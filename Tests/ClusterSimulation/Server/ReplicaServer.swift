@@ -49,12 +49,14 @@ package struct ReplicaServer: SimulatedServer {
     let planted: PlantedBug?
     let cluster: ClusterOptions
     var performer: StoragePerformer<PlantedDisk>?
-    /// Has the disk only while it does a chore.
+    /// Has the disk only while it does a background job.
     var companion: StoragePerformer<PlantedDisk>?
     /// The disk of a server whose start failed.
     private var lostDisk = SimulatedDisk()
     /// `nil` if the start failed.
     var replica: ReplicaMachine?
+    /// What it has asked for and is not done yet.
+    private var output = ReplicaOutput()
 
     // Asked for single links only.
     var peers: [LinkID: Peer] = [:]
@@ -65,8 +67,8 @@ package struct ReplicaServer: SimulatedServer {
     /// Connections with output for which the socket has no room.
     var blocked: [ConnectionID] = []
     /// What storage was given and has not done.
-    var orders = RingBuffer<StorageOrder>()
-    var chores = RingBuffer<StorageOrder>()
+    var orders = RingBuffer<StorageRequest>()
+    var backgroundJobs = RingBuffer<StorageRequest>()
 
     // What the judge was told.
     /// How many of the steps that wait for storage it knows.
@@ -163,7 +165,7 @@ package struct ReplicaServer: SimulatedServer {
         if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
         replica.assess(found)
         performer = StoragePerformer(store, for: replica)
-        companion = performer?.forChores(on: PlantedDisk(SimulatedDisk(), planted: nil))
+        companion = performer?.forBackgroundJobs(on: PlantedDisk(SimulatedDisk(), planted: nil))
         replica.handle(.start, at: Moment(world.now, world.wall))
         self.replica = replica
         for port in Port.allCases { world.listen(on: port) }
@@ -214,20 +216,26 @@ package struct ReplicaServer: SimulatedServer {
             observeApplied(&world)
             serveClients(&world)
         }
-        while let order = replica?.nextOrder() {
-            if order.isChore { chores.append(order) } else { orders.append(order) }
+        for order in take(endsTurn: true, { exchange(&$0.storage, with: []) }) {
+            if order.isBackground { backgroundJobs.append(order) } else { orders.append(order) }
             world.orderStorage(bytes: order.byteCount, syncs: order.syncs)
         }
-        observedSteps = replica?.storage.waiting.count ?? 0
-        guard cluster.hasPhysics, let total = replica?.server.budget.total else { return }
+        observedSteps = replica?.waitingStepCount ?? 0
+        guard cluster.hasPhysics, let total = replica?.workNanoseconds else { return }
         world.work(nanoseconds: Int64((total - exchange(&worked, with: total)) * Physics.scale))
+    }
+
+    /// Takes a part of the output. The judges look at the machine between the parts.
+    mutating func take<Part>(endsTurn: Bool = false, _ part: (inout ReplicaOutput) -> Part) -> Part {
+        replica?.takeOutput(into: &output, endsTurn: endsTurn)
+        return part(&output)
     }
 
     /// - Returns: `nil` if there is nothing to do.
     private mutating func turn(_ world: inout World) -> [ReplicaAction]? {
-        replica?.turn(at: Self.moment(world, planted))
+        replica?.handle(.turn, at: Self.moment(world, planted))
         observeSteps(&world)
-        guard let actions = replica?.takeActions() else { return nil }
+        let actions = take { exchange(&$0.actions, with: []) }
         let hasMore = !actions.isEmpty || hasClientWork
         return hasMore ? actions : nil
     }

@@ -50,11 +50,11 @@ extension ReplicaServer {
         var voters = Array(1...(made == 0 ? 3 : 5))
         while made == 2, voters.count > 3 { voters.remove(at: world.random.index(below: voters.count)) }
         let moment = Self.moment(world, planted)
-        if let old = resizer.connection { replica?.server.connectionClosed(old, at: moment) }
-        resizer.connection = replica?.server.connectionOpened(peer: "operator:1", peerAddress: "operator", at: moment)
+        if let old = resizer.connection { replica?.handle(.closed, on: old, at: moment) }
+        resizer.connection = replica?.connectionOpened(peer: "operator:1", peerAddress: "operator", at: moment)
         guard let connection = resizer.connection else { return }
         let bytes = Resizer.requests(for: voters, replacing: world.view.version)
-        replica?.server.received(bytes.span, on: connection, at: moment)
+        replica?.received(bytes.span, on: connection, at: moment)
     }
 
     /// The real driver too writes these files before it does anything else.

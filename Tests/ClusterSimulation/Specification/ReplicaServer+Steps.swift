@@ -20,10 +20,10 @@ extension ReplicaServer {
         case .readOnly: break
         case .none:
             guard !isReadOnly else { break }
-            if shownThrough != nil { world.tap(.delivered(through: replica?.server.servedThrough ?? .zero)) }
+            if shownThrough != nil { world.tap(.delivered(through: replica?.served.through ?? .zero)) }
             world.tap(.leftRole)
         case .leader, .follower, .observer, .standalone:
-            world.tap(.delivered(through: replica?.server.servedFrom ?? .zero))
+            world.tap(.delivered(through: replica?.served.from ?? .zero))
         }
         isReadOnly = role == .readOnly
     }
@@ -34,7 +34,7 @@ extension ReplicaServer {
         case .saveAcceptedEpoch(let epoch): world.tap(.ordered(.acceptedEpoch(epoch)))
         case .saveCurrentEpoch(let epoch): world.tap(.ordered(.currentEpoch(epoch)))
         case .reload(let zxid): world.tap(.ordered(.cut(behind: zxid)))
-        case .replaceHistory: world.tap(.ordered(.snapshot(through: replica?.server.tree.lastProcessed ?? .zero)))
+        case .replaceHistory: world.tap(.ordered(.snapshot(through: replica?.tree.lastProcessed ?? .zero)))
         case .beginHealing, .fillHoles, .saveHistory: break
         }
     }

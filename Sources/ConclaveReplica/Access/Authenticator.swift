@@ -1,0 +1,307 @@
+import ConclaveCore
+import ConclaveIdentity
+import ConclaveTree
+import ConclaveWire
+
+/// Who the client of a connection has proven to be. Only the ``Authenticator`` changes it.
+struct Credentials: Sendable {
+    /// How far SASL has come.
+    fileprivate enum Login: Sendable {
+        case none, challenged
+        /// Kerberos: the driver has a token, or the client is to send the next one.
+        case judging(xid: Int32)
+        case kerberos
+        case over
+    }
+
+    /// Its address first.
+    fileprivate(set) var identities: [Identity]
+    /// Whether it has an identity that the server demands, or needs none.
+    fileprivate(set) var isAdmitted: Bool
+    fileprivate(set) var isEncrypted = false
+    fileprivate var login = Login.none
+
+    init(address: String, _ options: AccessOptions) {
+        self.init([Identity(scheme: Scheme.ip.rawValue, id: address)], options)
+    }
+
+    /// For identities that are proven already.
+    fileprivate init(_ identities: [Identity], _ options: AccessOptions) {
+        self.identities = identities
+        isAdmitted = options.admits(identities)
+    }
+}
+
+/// How a connection comes by its identities: a certificate, an auth packet, or SASL. Every port reports its logins and refusals here.
+///
+/// Source: ClientProtocol.md, section 10.
+struct Authenticator: Sendable {
+    /// With the users of the moment.
+    private(set) var options: ServerOptions
+    var audit = AuditTrail()
+    private var ledger = AccessLedger()
+    private var openNodeLines = LogRateLimiter(1)
+    private var hasWarnedOfPassword = false
+
+    init(_ options: ServerOptions) { self.options = options }
+
+    /// A connection that has just been opened uses TLS.
+    ///
+    /// - Parameter subject: the id of the client's verified certificate; `nil` if it has shown none.
+    mutating func secured(_ slot: Int, subject: String?, _ connections: inout ConnectionTable) {
+        connections[credentials: slot].isEncrypted = true
+        guard let subject, !subject.isEmpty else { return }
+        if !grant(options.access.identities(.x509, subject), slot, &connections) {
+            turnAway(slot, tooManyIdentities, &connections)
+        }
+    }
+
+    /// A connection that has just been opened is of somebody who has proven these identities at another port.
+    func adopt(_ identities: [Identity], _ slot: Int, _ connections: inout ConnectionTable) {
+        guard fit(identities) else { return connections.close(slot, .authenticationFailed) }
+        connections[credentials: slot] = Credentials(identities, options.access)
+    }
+
+    /// Takes other users and passwords, and ends the connections of users who are gone.
+    mutating func replace(_ logins: [Login], _ connections: inout ConnectionTable) {
+        let gone = Set(options.access.logins.map(\.user)).subtracting(logins.map(\.user))
+        options.access.logins = logins
+        guard !gone.isEmpty else { return }
+        for slot in connections.openSlots {
+            let identities = connections[slot].credentials.identities
+            let user = identities.first { $0.scheme == Scheme.sasl.rawValue && gone.contains($0.id) }
+            if let user { turnAway(slot, "the user \(user.id) has been removed", &connections) }
+        }
+    }
+
+    /// Ends a connection. Its session stays until it expires.
+    mutating func turnAway(_ slot: Int, _ reason: String, _ connections: inout ConnectionTable) {
+        guard !connections[slot].isClosing else { return }
+        refused(slot, reason, &connections)
+        connections.close(slot, .authenticationFailed)
+    }
+
+    /// Ends a connection that asks for something without an identity that the server demands.
+    mutating func refuseUnauthenticated(_ request: Request, _ connections: inout ConnectionTable) {
+        let schemes = options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
+        connections.reply(to: request, .saslRequired, zxid: .zero)
+        turnAway(request.slot, "it has no identity of the scheme \(schemes)", &connections)
+    }
+
+    /// A certificate cannot come later, so a connection that lacks one must not drive a session's owner away.
+    mutating func allowsReattaching(_ slot: Int, _ connections: inout ConnectionTable) -> Bool {
+        if connections[slot].credentials.isAdmitted || options.access.requiredSchemes != [.x509] { return true }
+        turnAway(slot, "it has no identity of the scheme x509", &connections)
+        return false
+    }
+
+    // MARK: Auth packets
+
+    mutating func authenticate(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) {
+        guard case .auth(let scheme, let credential)? = request.decode(body) else {
+            return connections.close(request.slot, .badRequest("an auth packet that cannot be decoded"))
+        }
+        guard let identities = proven(by: scheme, credential, on: connections[request.slot]) else {
+            return refuse(request, "it has proven no identity of the scheme \(scheme.prefix(40))", &connections)
+        }
+        guard grant(identities, request.slot, &connections) else {
+            return refuse(request, tooManyIdentities, &connections)
+        }
+        if scheme == Scheme.digest.rawValue { warnOfPassword(request.slot, &connections) }
+        connections.reply(to: request, zxid: .zero)
+    }
+
+    mutating func refuse(_ request: Request, _ reason: String, _ connections: inout ConnectionTable) {
+        connections.reply(to: request, .authenticationFailed, zxid: .zero)
+        turnAway(request.slot, reason, &connections)
+    }
+
+    private func proven(by scheme: String, _ credential: [UInt8], on connection: ClientConnection) -> [Identity]? {
+        // The handshake has proven it, or nothing does.
+        if scheme == Scheme.x509.rawValue {
+            return connection.credentials.identities.contains { $0.scheme == scheme } ? [] : nil
+        }
+        guard scheme != Scheme.digest.rawValue || options.digestAuthentication else { return nil }
+        return AccessControl.authenticate(
+            scheme: scheme, credential: credential, algorithm: options.digestAlgorithm,
+            superDigest: options.superDigest, peerAddress: connection.peerAddress)
+    }
+
+    private mutating func warnOfPassword(_ slot: Int, _ connections: inout ConnectionTable) {
+        let address = connections[slot].peerAddress
+        let isLocal = address.hasPrefix("127.") || address == "0:0:0:0:0:0:0:1" || address == "local"
+        guard !hasWarnedOfPassword, !connections[slot].credentials.isEncrypted, !isLocal else { return }
+        hasWarnedOfPassword = true
+        connections.log(
+            .warning, "\(address) has sent a password of the scheme digest without TLS; this is said only once")
+    }
+
+    // MARK: SASL
+
+    mutating func answerSASL(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) {
+        // As a reference server without a mechanism: a null token, no error.
+        guard !options.access.logins.isEmpty || options.access.acceptsKerberos else {
+            return reply(to: request, nil, &connections)
+        }
+        guard case .sasl(let token)? = request.decode(body) else {
+            return connections.close(request.slot, .badRequest("a SASL packet that cannot be decoded"))
+        }
+        let conversation = DigestMD5(.clients, secret: options.access.secret, serial: request.connection.rawValue)
+        switch connections[request.slot].credentials.login {
+        // DIGEST-MD5 begins with an empty token.
+        case .none where !token.isEmpty && options.access.acceptsKerberos, .kerberos:
+            guard token.count <= LoginPacket.maximumTokenBytes else {
+                return failLogin(request, "the token is too long", &connections)
+            }
+            connections[credentials: request.slot].login = .judging(xid: request.xid)
+            connections.request(.judgeKerberos(token, request.connection))
+        case .none:
+            connections[credentials: request.slot].login = .challenged
+            reply(to: request, conversation.challenge, &connections)
+        case .challenged:
+            do {
+                let (user, confirmation) = try conversation.verify(token, among: options.access.logins)
+                logIn(request, as: user, confirmation, &connections)
+            } catch {
+                failLogin(request, error.description, &connections)
+            }
+        case .judging, .over: failLogin(request, "a connection has one attempt", &connections)
+        }
+    }
+
+    /// The Kerberos library has answered.
+    mutating func judged(_ step: KerberosStep, _ slot: Int, _ connections: inout ConnectionTable) {
+        guard let session = connections[slot].session, case .judging(let xid) = connections[slot].credentials.login
+        else { return }
+        let request = Request(
+            slot: slot, connection: connections[slot].id, session: session, xid: xid, operation: .sasl,
+            received: connections.now)
+        switch step {
+        case .send(let token), .sendLast(let token):
+            connections[credentials: slot].login = .kerberos
+            reply(to: request, token, &connections)
+        case .accepted(let user): logIn(request, as: user, nil, &connections)
+        case .failed(let reason), .outage(let reason): failLogin(request, reason, &connections)
+        // Without a refusal, which would end the client's session: it connects again.
+        case .busy: connections.close(slot, .badRequest("too many logins wait"))
+        }
+    }
+
+    private func reply(to request: Request, _ token: [UInt8]?, _ connections: inout ConnectionTable) {
+        connections.reply(to: request, zxid: .zero) { $0.writeBuffer(token) }
+    }
+
+    private mutating func logIn(
+        _ request: Request, as user: String, _ token: [UInt8]?, _ connections: inout ConnectionTable
+    ) {
+        connections[credentials: request.slot].login = .over
+        guard grant(options.access.identities(.sasl, user), request.slot, &connections) else {
+            return failLogin(request, tooManyIdentities, &connections)
+        }
+        reply(to: request, token, &connections)
+    }
+
+    private mutating func failLogin(_ request: Request, _ reason: String, _ connections: inout ConnectionTable) {
+        connections[credentials: request.slot].login = .over
+        refused(request.slot, "SASL: " + reason, &connections)
+        let isRequired = options.access.requiredSchemes.contains(.sasl)
+        if options.access.keepsFailedClients, !isRequired { return reply(to: request, nil, &connections) }
+        connections.reply(to: request, isRequired ? .saslRequired : .authenticationFailed, zxid: .zero) {
+            $0.writeInt32(-1)
+        }
+        connections.close(request.slot, .authenticationFailed)
+    }
+
+    // MARK: Logins and refusals
+
+    /// Somebody has proven an identity.
+    ///
+    /// - Parameter identities: its address first.
+    mutating func admitted(_ identities: [Identity], at port: AccessPort, session: SessionID? = nil) {
+        guard options.access.audits else { return }
+        audit.append(AuditEntry(loginOf: identities, at: port, session: session, refusedFor: nil))
+    }
+
+    /// Counts a refusal, and writes it to the log and the audit log at a bounded rate.
+    mutating func refused(_ refusal: AccessRefusal, session: SessionID? = nil, _ connections: inout ConnectionTable) {
+        if refusal.isOfHandshake {
+            connections.statistics.failedHandshakes += 1
+        } else {
+            connections.statistics.authenticationFailures += 1
+        }
+        guard let reason = ledger.reason(for: refusal, now: connections.now) else { return }
+        let whom =
+            switch refusal.port {
+            case .client: refusal.peer
+            case .admin: "\(refusal.peer) at the admin port"
+            case .election, .quorum, .observers: "a server at \(refusal.peer)"
+            }
+        connections.log(.warning, "refused \(whom): \(reason.visible())", .authenticationFailed)
+        guard options.access.audits else { return }
+        let address = Identity(scheme: Scheme.ip.rawValue, id: refusal.address)
+        audit.append(AuditEntry(loginOf: [address], at: refusal.port, session: session, refusedFor: reason))
+    }
+
+    private mutating func refused(_ slot: Int, _ reason: String, _ connections: inout ConnectionTable) {
+        let (address, peer) = (connections[slot].peerAddress, connections[slot].peer)
+        refused(
+            AccessRefusal(at: .client, address: address, peer: peer, reason), session: connections[slot].session,
+            &connections)
+    }
+
+    /// Whether they fit into a packet to the leader, where each takes two texts with their lengths.
+    private func fit(_ identities: [Identity]) -> Bool {
+        identities.reduce(0) { $0 + 8 + $1.scheme.utf8.count + $1.id.utf8.count } <= options.sizes.identityBytes
+    }
+
+    private var tooManyIdentities: String {
+        "it proves identities of more than \(options.sizes.identityBytes) bytes together"
+    }
+
+    /// - Returns: false if they are too many.
+    private mutating func grant(_ identities: [Identity], _ slot: Int, _ connections: inout ConnectionTable) -> Bool {
+        let old = connections[slot].credentials.identities
+        let new = identities.filter { !old.contains($0) }
+        guard fit(old + new) else { return false }
+        connections[credentials: slot].identities = old + new
+        connections[credentials: slot].isAdmitted = options.access.admits(old + new)
+        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        if new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {
+            admitted(old.prefix(1) + new, at: .client, session: connections[slot].session)
+        }
+        return true
+    }
+
+    // MARK: Open nodes
+
+    /// Looks for ACLs that give everybody more than reading. The client's own server does, so that the rule also holds under a
+    /// leader of Apache's.
+    ///
+    /// - Returns: whether the write has been refused.
+    mutating func refusesOpenNode(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) -> Bool
+    {
+        // What cannot be decoded is refused in the next step.
+        guard let write = request.decode(body), let path = write.openedPath else { return false }
+        let refuses = options.access.openNodes == .refuse
+        if openNodeLines.allows(now: connections.now) {
+            let peer = connections[request.slot].peer
+            let text = "open ACL: \(peer) gives everybody more than reading on \(path.description.prefix(200))"
+            connections.log(.warning, refuses ? "refused: \(text) (conclave.openNodes)" : text, .nodeOpen)
+        }
+        guard refuses else { return false }
+        if options.access.audits { audit.refused(write, on: connections[request.slot]) }
+        connections.refuse(request, .invalidACL)
+        return true
+    }
+}
+
+extension ClientRequest {
+    fileprivate var openedPath: NodePath? {
+        switch self {
+        case .create(let create): create.acl.grantsChangesToEverybody ? create.path : nil
+        case .setACL(let path, let acl, _): acl.grantsChangesToEverybody ? path : nil
+        case .multi(let parts): parts.lazy.compactMap(\.openedPath).first
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,375 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveStorage
+import ConclaveTree
+import ConclaveWire
+
+/// The parts of a server that outlast its roles, and the rules that join them. A role works on it.
+struct Member: Sendable {
+    /// A server that has found a wrong digest at its start lets others lead that start with it.
+    private static let doubtMilliseconds: Int64 = 2_000
+
+    let options: EnsembleOptions
+    /// When the event happened that is being dealt with.
+    private(set) var moment: Moment
+    var server: ServerMachine
+    var log: ReplicatedLog
+    var storage: StorageScheduler
+    var snapshots: Snapshotter
+    var elector: Elector
+    var candidacy: Candidacy
+    var earlyLinks = EarlyLinks()
+    var lineage = Lineage()
+    private(set) var membership: Membership
+    private(set) var healing = Healing()
+    var actions: [ReplicaAction] = []
+
+    init(
+        _ options: EnsembleOptions, _ membership: Membership, role: EnsembleMember.Role, _ server: ServerMachine,
+        _ log: ReplicatedLog, _ rules: StorageRules, replayed: Int, now: Instant
+    ) {
+        self.options = options
+        self.membership = membership
+        self.server = server
+        self.log = log
+        moment = Moment(now, WallTime(milliseconds: 0))
+        storage = StorageScheduler(rules, now: now)
+        snapshots = Snapshotter(rules, of: options.myID, replayed: replayed, treeBytes: server.tree.snapshotBytes)
+        candidacy = Candidacy(options, now: now)
+        let addresses = membership.configuration.member(options.myID)?.addresses ?? []
+        elector = Elector(
+            options: options, configuration: membership.configuration, pending: membership.pending, role: role,
+            announcing: addresses.map { PeerAddress(host: $0.host, port: $0.electionPort) }, now: now)
+    }
+
+    var now: Instant { moment.now }
+
+    mutating func advance(to next: Moment) { moment = Moment(max(now, next.now), next.wall) }
+
+    mutating func close(_ link: LinkID, _ reason: String) {
+        snapshots.forget(link)
+        actions.append(.link(.close(link, reason)))
+    }
+
+    /// How many heartbeats more than usual may stay away: timeouts follow the link and the work. The end of a session is one step,
+    /// however many nodes it owns; if leaders lost their office over it, none would finish it.
+    func extraBeats(roundTripMilliseconds: Int64) -> Int {
+        let beat = max(1, options.beatMilliseconds)
+        return server.tree.ephemeralCount / 10_000 + Int((roundTripMilliseconds + beat / 2) / beat)
+            + candidacy.extraBeats
+    }
+
+    // MARK: Serving
+
+    /// - Parameter epoch: everything in front of it is here, so clients who have seen its begin elsewhere can be served.
+    mutating func serve(as role: ServingRole, in epoch: Int64?, leaderConfirmsSessions: Bool = false) {
+        if let epoch {
+            candidacy.served()
+            elector.updateVote(peerEpoch: epoch, now: now)
+        }
+        server.startServing(
+            as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) },
+            leaderConfirmsSessions: leaderConfirmsSessions, at: moment)
+        let (shown, time) = (membership.configuration, moment.wall.milliseconds)
+        server.withTree {
+            $0.installConfiguration(
+                Array(shown.text.utf8), version: Zxid(rawValue: shown.version), timeMilliseconds: time)
+        }
+    }
+
+    /// Lets clients that ask for it read without a leader. They see what this server has applied; others may have gone on since. They
+    /// take that along as their last zxid, so no server that is behind takes them.
+    ///
+    /// Source: ClientProtocol.md, section 12.
+    mutating func serveReadOnly() {
+        // Whoever has decided serves everything soon.
+        guard candidacy.decision == nil, !isHealing, !lineage.isWrong, lineage.alarm.rival == nil else { return }
+        serve(as: .readOnly, in: nil)
+        actions.log(.warning, "serves read-only: there is no leader")
+        actions.append(.roleChanged(.readOnly))
+    }
+
+    /// As long as the clients of this moment allow.
+    var commitStep: CommitStep {
+        server.connections.budget.isLimited
+            ? CommitStep(connections: server.connections.statistics.connections) : .unlimited
+    }
+
+    // MARK: Log and disk
+
+    /// Transactions that wait for the disk are in memory. Past the limit a leader proposes nothing, and a learner reads nothing.
+    var diskTakesMore: Bool { storage.backlog.bytes < options.diskBacklogBytes }
+
+    /// Nothing is on its way to the disk.
+    var isAtRest: Bool {
+        storage.isAtRest && !snapshots.isRunning && !snapshots.replacesHistory && !server.pipeline.hasProposals
+    }
+
+    /// Since when a write waits for its sync. Epochs count only where the disk is watched as closely as everything else.
+    var diskWaitsSince: Instant? {
+        guard options.leaderTimeoutMilliseconds > 0, let step = storage.writesSince else {
+            return storage.backlog.waitsSince
+        }
+        return min(step, storage.backlog.waitsSince ?? step)
+    }
+
+    /// When an elected server has waited too long for its disk.
+    var stallDeadline: Instant {
+        diskWaitsSince?.advanced(byMilliseconds: candidacy.patienceMilliseconds) ?? .distantFuture
+    }
+
+    func diskStall(since: Instant?) -> String {
+        "disk stall: a write has waited \(now.milliseconds(since: since ?? now)) ms for its sync"
+    }
+
+    mutating func append(_ proposal: Proposal, isReplicated: Bool = true) {
+        log.append(proposal, isReplicated: isReplicated)
+        snapshots.logged(bytes: proposal.byteCount)
+        storage.append(proposal, now: now)
+    }
+
+    /// Applies what is committed.
+    mutating func commit(through zxid: Zxid, each: (Proposal) -> Void = { _ in }) {
+        log.commit(through: zxid, each: each)
+        server.committed(through: log.committedThrough, at: moment)
+    }
+
+    /// The history is a leader's, or this server's as a leader.
+    mutating func adoptEpoch(_ epoch: Int64) {
+        noteCompany(in: epoch)
+        storage.add(.saveCurrentEpoch(epoch))
+    }
+
+    /// Memory that is ahead of the disk belongs to a history that the disk is yet to get.
+    private var isTreeOnDisk: Bool { !log.mustReload && !storage.changesHistory }
+
+    /// When a snapshot that waits is to begin.
+    var snapshotDeadline: Instant {
+        let isDue = snapshots.isDue && isTreeOnDisk && !storage.isStopping && !lineage.isWrong
+        return (isDue || snapshots.replacesHistory) && !snapshots.isRunning ? snapshots.notBefore : .distantFuture
+    }
+
+    /// Begins a snapshot if somebody needs one, or goes on with the one that is being made.
+    mutating func makeSnapshot(isLeading: Bool) -> Snapshotter.Progress? {
+        if snapshots.isRunning {
+            return server.withTree { snapshots.advance(&$0, log, keeping: lineage.keeping, &storage, &actions) }
+        }
+        if snapshots.replacesHistory {
+            guard now >= snapshots.notBefore else { return nil }
+        } else {
+            let isWanted = storage.isStopping ? isAtRest && snapshots.isWorthItAtTheEnd : snapshots.isWanted(now: now)
+            // The logs show what is wrong with a tree, and a snapshot would hide it.
+            guard isWanted, isTreeOnDisk, isLeading || !lineage.isWrong else { return nil }
+            if storage.isStopping { actions.log(.info, "writing a snapshot before the end, for a quick start") }
+        }
+        return server.withTree { snapshots.begin(&$0, &storage) }
+    }
+
+    /// - Returns: whether the tree now stands on disk in place of the history.
+    mutating func stored(_ report: SnapshotReport, serial: Int) -> Bool {
+        server.withTree { snapshots.stored(report, serial: serial, now: moment.now, &$0, &storage, &actions) }
+    }
+
+    /// The restored state gets a zxid above both histories, so fencing tokens keep growing and no client is ahead of it.
+    mutating func advance(_ restoration: inout Restoration) {
+        switch restoration {
+        case .draining(var tree):
+            if server.role != .none { server.stopServing(at: moment) }
+            guard isAtRest else { return }
+            tree.beginEpoch(at: Zxid(rawValue: max(tree.lastProcessed, log.lastLogged).rawValue + 1))
+            server.replace(tree)
+            log.replace(endingAt: tree.lastProcessed)
+            log.mustReload = true
+            updateLineage { $0.rename(inEpoch: Int64(tree.lastProcessed.epoch)) }
+            storage.add(.replaceHistory)
+            restoration = .writing
+        case .writing where !storage.changesHistory:
+            server.startServing(as: .standalone, at: moment)
+            restoration = .done(log.lastLogged)
+        case .writing, .done: break
+        }
+    }
+
+    // MARK: Membership
+
+    mutating func adopt(_ next: EnsembleConfiguration) {
+        membership.adopt(next)
+        actions.append(.adopt(next))
+        if server.role == .leader { noteCompany() }
+        elector.reconfigured(next, pending: membership.pending, now: now)
+    }
+
+    mutating func expect(_ next: EnsembleConfiguration) {
+        membership.expect(next)
+        elector.reconfigured(membership.configuration, pending: membership.pending, now: now)
+        if server.role == .leader { noteCompany() }
+        actions.append(.announced(next))
+    }
+
+    // MARK: Lineage
+
+    var digest: Int64? { server.tree.options.digestEnabled ? server.tree.digest : nil }
+
+    /// Changes the record. It is on the disk before whatever storage is asked for next.
+    mutating func updateLineage(_ change: (inout Lineage) -> Void = { _ in }) {
+        guard let greeting = elector.greeting, !storage.isStopping else { return }
+        lineage.greeted(with: greeting)
+        change(&lineage)
+        elector.greeting = lineage.greeting
+        if let record = lineage.takeUnsaved() { storage.add(.saveHistory(record)) }
+    }
+
+    /// To be called before other voters can acknowledge something, and when none is left that could.
+    /// - Parameter epoch: one that is about to be the current one.
+    mutating func noteCompany(in epoch: Int64? = nil) {
+        let aloneIn = membership.otherVoters.isEmpty ? epoch ?? max(log.currentEpoch, log.acceptedEpoch) : nil
+        updateLineage { $0.votes(aloneIn: aloneIn) }
+    }
+
+    /// For a leader, or a follower that serves observers.
+    mutating func makeNaming() -> HistoryNaming? { elector.greeting == nil ? nil : lineage.naming(digest: digest) }
+
+    /// Remembers how far the history is committed, on the disk now and then.
+    mutating func noteCommitted(onDisk: Bool = true) {
+        if server.role.hasQuorum { lineage.served(through: log.committedThrough) }
+        guard onDisk, !storage.isClosed, let zxid = lineage.takeNote(isLast: storage.isStopping, now: now) else {
+            return
+        }
+        storage.request(.noteCommitted(zxid))
+    }
+
+    /// A wrong digest is corruption: the server takes the tree of the next leader. It has forgotten nothing, so it votes, but for
+    /// others as long as they can be expected to lead.
+    /// - Returns: why the role ends; `nil` if there is nobody to learn from.
+    mutating func distrustTree() -> String? {
+        guard !membership.otherVoters.isEmpty else { return nil }
+        (lineage.isWrong, log.mustReload) = (true, true)
+        candidacy.standAside(until: now.advanced(byMilliseconds: options.syncMilliseconds))
+        return "serves no longer: digest mismatch in its tree"
+    }
+
+    /// Whether a server of another history keeps this one from a leader.
+    func isHindered(by other: ServerID) -> Bool { !server.role.hasQuorum && membership.otherVoters.contains(other) }
+
+    mutating func met(_ id: HistoryID, of other: ServerID) {
+        if let event = lineage.met(id, of: other, isInTheWay: isHindered(by: other), now: now) {
+            actions.append(.note(event))
+        }
+    }
+
+    // MARK: Healing
+
+    /// Whether this server has no vote, because it may have lost what it has acknowledged.
+    var isHealing: Bool { elector.machine.hasForgotten }
+
+    /// Takes what storage has found out about its files.
+    mutating func assess(_ data: MemberData) {
+        lineage = Lineage(data, last: log.lastLogged, others: membership.otherVoters)
+        elector.greeting = lineage.greeting
+        if data.lineage.hadWrongDigest, !membership.otherVoters.isEmpty {
+            candidacy.standAside(until: now.advanced(byMilliseconds: Self.doubtMilliseconds))
+        }
+        healing = Healing(lastResort: data.lastResort)
+        become(data.soundness)
+        switch data.soundness {
+        case .whole, .empty: break
+        case .borrowed(let owner):
+            awaitHealing(.warning, "has the files of server \(owner)", or: "all voters are here, or ")
+        case .blank: awaitHealing(.info, "has no data")
+        case .fetching: awaitHealing(.warning, "was stopped while it fetched its data")
+        case .damaged(let error, _):
+            awaitHealing(.warning, "has found damage (data corruption): \(error.withoutAdvice)")
+        }
+    }
+
+    /// This server is empty, and others have data.
+    mutating func foundHistory() {
+        updateLineage { [membership] in $0.mayHaveMet(membership.otherVoters) }
+        become(.blank)
+        awaitHealing(.info, "has no data, and the ensemble has")
+    }
+
+    mutating func healed(_ how: String) {
+        actions.log(.info, how + ", and votes from now on", .healed)
+        become(.whole)
+    }
+
+    /// The disk must know that it is not whole before it holds a promise again.
+    mutating func promise(_ epoch: Int64) {
+        if isHealing, healing.soundness != .fetching { storage.add(.beginHealing) }
+        storage.add(.saveAcceptedEpoch(epoch))
+    }
+
+    mutating func beganHealing(aside: [String]) {
+        become(.fetching)
+        if !aside.isEmpty { actions.log(.warning, "has moved its files to \(aside.joined(separator: " and "))") }
+    }
+
+    /// With an epoch on its disk a server is no longer new.
+    mutating func savedEpoch() { if healing.soundness == .empty || elector.memory == .new { become(.whole) } }
+
+    /// For a server without a leader.
+    /// - Returns: whether storage has been asked to repair the log.
+    mutating func tickHealing() -> Bool {
+        switch isHealing ? healing.tick(now: now) : nil {
+        case .alert(let text): actions.log(.error, text, .cannotHeal)
+        case .ask(let zxids) where candidacy.decision == nil:
+            for voter in membership.configuration.voters { send(.wanted(zxids), to: voter) }
+        case .repair(let step) where candidacy.decision == nil:
+            storage.add(step)
+            return true
+        case .ask, .repair, nil: break
+        }
+        return false
+    }
+
+    mutating func received(_ message: RepairMessage, from other: ServerID) {
+        switch message {
+        case .wanted(let zxids): storage.search(zxids, for: other)
+        case .found(let entries): healing.received(entries, now: now)
+        }
+    }
+
+    mutating func found(_ entries: [RepairMessage.Entry]) {
+        let asker = storage.searched()
+        if !entries.isEmpty { send(.found(entries), to: asker) }
+    }
+
+    mutating func filledHoles(_ data: MemberData, _ tree: DataTree) {
+        defer { become(data.soundness) }
+        // What was decided meanwhile was decided for a server without data.
+        candidacy.dropDecision()
+        if case .damaged(let error, _) = data.soundness {
+            return actions.log(
+                .warning, "log repair failed with the entries from other servers: \(error.withoutAdvice)")
+        }
+        for warning in data.recovered.warnings { actions.log(.warning, warning) }
+        let text = "log repaired: this server has mended its log; entries from other servers: \(healing.entryCount)"
+        actions.log(.info, text, .healed)
+        (log.acceptedEpoch, log.currentEpoch) = (data.epochs.accepted, data.epochs.current)
+        server.replace(tree)
+        log.replace(endingAt: tree.lastProcessed)
+        snapshots.isDue = true
+    }
+
+    private mutating func send(_ message: RepairMessage, to other: ServerID) {
+        if let link = elector.links.link(to: other) { actions.append(.link(.send(link, message.frame))) }
+    }
+
+    private mutating func awaitHealing(_ level: EventLevel, _ reason: String, or other: String = "") {
+        actions.log(level, "\(reason); it has no vote until \(other)the others have brought it up to date", .healing)
+        healing.begin(options, now: now)
+    }
+
+    private mutating func become(_ soundness: Soundness) {
+        healing.become(soundness)
+        elector.memory =
+            switch soundness {
+            case .whole: log.lastLogged == .zero && log.currentEpoch == 0 ? .new : .whole
+            case .borrowed: .borrowed
+            case .empty: .empty
+            case .blank: .lost(hadHistory: false)
+            case .fetching, .damaged: .lost(hadHistory: true)
+            }
+    }
+}

@@ -1,0 +1,206 @@
+import ConclaveCore
+import ConclaveTree
+import ConclaveWire
+
+/// Answers what the tree and the watches can tell without waiting for anything, and sends watch events.
+struct ReadProcessor: Sendable {
+    /// Whether an answered ping or write means that the session's time has begun anew: this server ends sessions itself, or has
+    /// asked a leader that surely led. An Apache leader may have been replaced without noticing.
+    var confirmsPings = true
+    private let options: ServerOptions
+    private var childLists: ChildListCache
+    private var notifications = WatchNotifications()
+
+    init(_ options: ServerOptions) {
+        self.options = options
+        childLists = ChildListCache(limitBytes: options.childListCacheBytes)
+    }
+
+    /// Another tree has taken the place of the old one.
+    mutating func forgetTree() { childLists = ChildListCache(limitBytes: options.childListCacheBytes) }
+
+    mutating func read(_ request: Request, _ body: ByteReader, in tree: DataTree, _ connections: inout ConnectionTable)
+    {
+        do throws(Refusal) {
+            switch request.operation {
+            case .getData, .exists, .getChildren, .getChildren2: try readNode(request, body, tree, &connections)
+            case .getACL, .multiRead, .getAllChildrenNumber, .getEphemerals, .whoAmI, .addWatch, .checkWatches,
+                .removeWatches, .setWatches, .setWatches2, .sync:
+                guard let decoded = request.decode(body) else { throw Refusal(.marshallingError) }
+                try read(request, decoded, tree, &connections)
+            default:
+                // Also a check outside of a multi: 3.8.0 logs that as a transaction which nobody can read back (ZOOKEEPER-2623).
+                connections.reply(to: request, .unimplemented, zxid: Zxid(rawValue: -1))
+                guard request.operation != .check else { return }
+                connections.close(request.slot, .unknownOperation(request.operation.rawValue))
+            }
+        } catch {
+            connections.fail(request, error.code)
+        }
+    }
+
+    /// Tells the watchers what a transaction has brought about.
+    ///
+    /// - Parameter zxid: of the transaction, which the events bear (ZOOKEEPER-4655).
+    mutating func notify(of effects: [TreeEffects.Effect], at zxid: Zxid, _ connections: inout ConnectionTable) {
+        notifications.removeAll()
+        for effect in effects { connections.watches.trigger(effect, into: &notifications) }
+        for event in notifications.events {
+            for index in event.receivers {
+                guard let slot = connections.slot(of: ConnectionID(rawValue: notifications.watchers[index])),
+                    maySee(event.acl, connections[slot].credentials.identities)
+                else { continue }
+                connections.sendEvent(event.kind, event.path, zxid: zxid, slot)
+            }
+        }
+    }
+
+    /// The frequent reads, which allocate nothing.
+    private mutating func readNode(
+        _ request: Request, _ body: ByteReader, _ tree: DataTree, _ connections: inout ConnectionTable
+    ) throws(Refusal) {
+        var rest = body
+        guard let asked = try? PathAndFlag(from: &rest) else { throw Refusal(.marshallingError) }
+        let (operation, path) = (request.operation, body.bytes.span.extracting(asked.path))
+        if operation == .exists, body.bytes[asked.path].contains(0) { throw Refusal(.badArguments) }
+        let node = tree.find(path)
+        if let node, operation != .exists || options.existsRequiresRead,
+            !allows(.read, node, tree, connections[request.slot].credentials.identities)
+        {
+            throw Refusal(.noAuth)
+        }
+        // A watch of exists on a missing node waits for its creation.
+        if asked.flag, node != nil || operation == .exists {
+            let modes: WatchModes = operation == .getData || operation == .exists ? .data : .child
+            guard connections.watches.add(path, modes, for: request.connection.rawValue) else {
+                throw Refusal(.systemError)
+            }
+        }
+        guard let node else {
+            let confirms = operation == .exists && confirmsPings && PingConfirmation.asks(body.bytes[asked.path])
+            return connections.reply(to: request, .noNode) { if confirms { PingConfirmation.encode(into: &$0) } }
+        }
+        let newest = operation == .getChildren2 ? NewestChildren.read(from: &rest) : nil
+        if newest != nil { connections.budget.spend(tree.childCount(of: node) * TurnBudget.child / 4) }
+        let start = connections.beginReply(to: request)
+        if operation == .getData {
+            tree.writeData(of: node, into: &connections[output: request])
+        } else if let newest {
+            tree.writeChildNames(of: node, newest: Int(newest), into: &connections[output: request])
+        } else if operation != .exists {
+            childLists.write(childrenOf: node, in: tree, into: &connections[output: request])
+        }
+        if operation != .getChildren { connections[output: request].writeStat(tree.stat(of: node)) }
+        connections.endReply(to: request, start)
+    }
+
+    private mutating func read(
+        _ request: Request, _ decoded: ClientRequest, _ tree: DataTree, _ connections: inout ConnectionTable
+    ) throws(Refusal) {
+        let identities = connections[request.slot].credentials.identities
+        switch decoded {
+        case .multiRead(let parts): multiRead(request, parts, tree, identities, &connections)
+        case .getACL(let path):
+            guard let node = tree.find(path) else { throw Refusal(.noNode) }
+            let isAdministrator = allows(.admin, node, tree, identities)
+            guard isAdministrator || allows(.read, node, tree, identities) else { throw Refusal(.noAuth) }
+            connections.reply(to: request) { output in
+                output.writeACL(isAdministrator ? tree.acl(of: node) : AccessControl.masked(tree.acl(of: node)))
+                output.writeStat(tree.stat(of: node))
+            }
+        case .getAllChildrenNumber(let path):
+            guard let node = tree.find(path) else { throw Refusal(.noNode) }
+            guard allows(.read, node, tree, identities) else { throw Refusal(.noAuth) }
+            connections.reply(to: request) { $0.writeInt32(Int32(truncatingIfNeeded: tree.descendantCount(of: node))) }
+        case .getEphemerals(let prefix):
+            var paths = tree.ephemerals(of: request.session)
+            connections.budget.spend(paths.count * TurnBudget.ephemeral)
+            if let prefix, prefix != .root, !prefix.utf8.allSatisfy({ $0 <= UInt8(ascii: " ") }) {
+                paths = paths.filter { $0.utf8.starts(with: prefix.utf8) }
+            }
+            connections.reply(to: request) { $0.writePaths(paths) }
+        case .whoAmI:
+            let shown = identities.map { Identity(scheme: $0.scheme, id: AccessControl.publicName(of: $0)) }
+            connections.reply(to: request) { $0.writeIdentities(shown) }
+        default: try changeWatches(request, decoded, tree, identities, &connections)
+        }
+    }
+
+    /// Every part on its own: one that fails does not stop the others. A short request may ask for a long list many times; once what
+    /// was read is longer than ``ServerOptions/multiReadBytes``, it is refused.
+    private mutating func multiRead(
+        _ request: Request, _ parts: [ClientRequest], _ tree: DataTree, _ identities: [Identity],
+        _ connections: inout ConnectionTable
+    ) {
+        var unsent = 0
+        connections.reply(to: request) { output in
+            for part in parts {
+                guard unsent <= options.multiReadBytes else { throw Refusal(.marshallingError) }
+                let found = part.readPath.flatMap(tree.find)
+                guard let node = found, allows(.read, node, tree, identities) else {
+                    output.writeMultiFailure(found == nil ? .noNode : .noAuth)
+                    continue
+                }
+                MultiHeader(type: part.operation, isDone: false, error: .ok).encode(into: &output)
+                let start = output.count + 4
+                if part.operation == .getData {
+                    tree.writeData(of: node, into: &output)
+                } else {
+                    childLists.write(childrenOf: node, in: tree, into: &output)
+                }
+                unsent += output.count - start
+                if part.operation == .getData { output.writeStat(tree.stat(of: node)) }
+            }
+            output.writeMultiEnd()
+            unsent = 0
+        }
+        connections.budget.spend(unsent * TurnBudget.copiedByte)
+    }
+
+    private func changeWatches(
+        _ request: Request, _ decoded: ClientRequest, _ tree: DataTree, _ identities: [Identity],
+        _ connections: inout ConnectionTable
+    ) throws(Refusal) {
+        let watcher = request.connection.rawValue
+        switch decoded {
+        case .addWatch(let path, let mode):
+            guard let modes = WatchModes(addWatchMode: mode) else { throw Refusal(.marshallingError) }
+            guard path.violation == nil else { throw Refusal(.badArguments) }
+            guard connections.watches.add(path, modes, for: watcher) else { throw Refusal(.systemError) }
+            return connections.reply(to: request) { $0.writeInt32(0) }
+        case .checkWatches(let path, let type):
+            guard let modes = WatchModes(watcherType: type) else { throw Refusal(.marshallingError) }
+            guard connections.watches.contains(path, modes, for: watcher) else { throw Refusal(.noWatcher) }
+        case .removeWatches(let path, let type):
+            guard let modes = WatchModes(watcherType: type) else { throw Refusal(.marshallingError) }
+            guard connections.watches.remove(path, modes, for: watcher) else { throw Refusal(.noWatcher) }
+        case .setWatches(let set):
+            // What a client that has reconnected has missed is sent before the reply.
+            let restoration = WatchRestoration(
+                relativeZxid: set.relativeZxid, data: set.data, exist: set.exist, child: set.child,
+                persistent: set.persistent, recursive: set.persistentRecursive)
+            let (missed, isComplete) = connections.watches.restore(restoration, for: watcher, tree: tree)
+            for event in missed where maySee(event.acl, identities) {
+                connections.sendEvent(event.kind, event.path, zxid: WatcherEvent.unknownZxid, request.slot)
+            }
+            guard isComplete else { throw Refusal(.systemError) }
+        default: throw Refusal(.marshallingError)
+        }
+        connections.reply(to: request)
+    }
+
+    @inline(__always)
+    private func allows(
+        _ permission: Permissions, _ node: NodeIndex, _ tree: DataTree, _ identities: @autoclosure () -> [Identity]
+    ) -> Bool {
+        options.skipACL || tree.aclKey(of: node) == -1
+            || AccessControl.isAllowed(permission, by: tree.acl(of: node), identities: identities())
+    }
+
+    /// A watcher hears only of what it may read (CVE-2024-23944).
+    @inline(__always)
+    private func maySee(_ acl: [ACL]?, _ identities: @autoclosure () -> [Identity]) -> Bool {
+        guard let acl, !options.skipACL, options.checksReadOnEvents else { return true }
+        return AccessControl.isAllowed(.read, by: acl, identities: identities())
+    }
+}

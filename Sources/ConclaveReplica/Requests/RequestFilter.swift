@@ -1,0 +1,81 @@
+import ConclaveCore
+import ConclaveWire
+
+/// Deals with the requests whose body need not be read: those of unauthenticated clients, heartbeats, late and oversized ones, and
+/// writes to a read-only server.
+struct RequestFilter: Sendable {
+    private let sizes: SizeLimits
+    private let longestWaitMilliseconds: Int64
+    private let dropsLateRequests: Bool
+    /// A client may try again and again.
+    private var oversizeLines = LogRateLimiter(1)
+
+    init(_ options: ServerOptions) {
+        sizes = options.sizes
+        longestWaitMilliseconds = options.longestWaitMilliseconds
+        dropsLateRequests = options.dropsLateRequests
+    }
+
+    /// - Parameter bytes: how long its frame is.
+    /// - Returns: `false` if the request has been dealt with.
+    @inline(__always)
+    mutating func passes(
+        _ request: Request, bytes: Int, as role: ServingRole, _ connections: inout ConnectionTable,
+        _ authenticator: inout Authenticator
+    ) -> Bool {
+        let operation = request.operation
+        let waited = connections.throttledMilliseconds(frameBytes: bytes, request.slot)
+        let isHeartbeat = request.xid == ReservedXid.heartbeat && operation == .exists
+        if !isHeartbeat, request.xid != ReservedXid.ping { connections.noteXid(of: request) }
+        let limit = operation == .setWatches || operation == .setWatches2 ? sizes.frameBytes : sizes.requestBytes
+        if !connections[request.slot].credentials.isAdmitted, operation != .auth, operation != .sasl {
+            authenticator.refuseUnauthenticated(request, &connections)
+        } else if isHeartbeat {
+            connections.fail(request, .noNode)
+        } else if waited > 0, refusesLate(request, waited, &connections) {
+            return false
+        } else if bytes > limit {
+            refuse(request, SizeRefusal(bytes: bytes, limit: limit), &connections, &authenticator)
+        } else if role == .readOnly, operation.needsQuorum {
+            connections.fail(request, .notReadOnly)
+        } else {
+            return true
+        }
+        return false
+    }
+
+    mutating func logOversize(
+        _ size: SizeRefusal, _ what: String = "transaction", of peer: String, _ connections: inout ConnectionTable
+    ) {
+        guard oversizeLines.allows(now: connections.now) else { return }
+        let text = "refused \(peer): a \(what) of \(size.bytes) bytes, \(size.limit) are allowed (jute.maxbuffer)"
+        connections.log(.warning, text, .requestRefused)
+    }
+
+    /// What the request throttle has held may be so old that doing it would only make the others wait.
+    private func refusesLate(_ request: Request, _ waited: Int64, _ connections: inout ConnectionTable) -> Bool {
+        guard request.operation != .closeSession, request.operation != .ping else { return false }
+        if dropsLateRequests, waited > Int64(connections[request.slot].sessionTimeoutMilliseconds) {
+            connections.close(request.slot, .late(milliseconds: waited))
+            return true
+        }
+        guard longestWaitMilliseconds > 0, waited > longestWaitMilliseconds else { return false }
+        connections.refuse(request, .throttled)
+        return true
+    }
+
+    /// Refuses it alone, with both numbers.
+    private mutating func refuse(
+        _ request: Request, _ size: SizeRefusal, _ connections: inout ConnectionTable,
+        _ authenticator: inout Authenticator
+    ) {
+        logOversize(size, "\(request.operation.shortName) request", of: connections[request.slot].peer, &connections)
+        switch request.operation {
+        case .auth, .sasl: authenticator.refuse(request, "its credential is too long", &connections)
+        // Java's client does not look at the answer, and would go without its watches.
+        case .setWatches, .setWatches2:
+            connections.close(request.slot, .badRequest("a list of watches of \(size.bytes) bytes"))
+        default: connections.refuse(request, .badArguments, size)
+        }
+    }
+}

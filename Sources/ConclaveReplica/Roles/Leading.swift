@@ -1,0 +1,239 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveStorage
+import ConclaveTree
+import ConclaveWire
+
+/// The role of a leader: joins a ``LeaderMachine`` to clients, log and disk.
+struct Leading: Sendable {
+    private static let steppingDown = "stepping down, leads no longer: "
+
+    var hub: LearnerHub
+    private(set) var proposalSizes = ProposalSizes()
+    /// What waits until the pending configuration is in force.
+    private var afterChange: [Proposal] = []
+    /// What there is to say about sessions, to a learner or to an own client. It waits until a quorum has followed this server since
+    /// the question: otherwise another might already lead, and count the time of the session from an earlier moment.
+    private var sessionAnswers = RingBuffer<(asked: Instant, link: LinkID?, answer: RevalidationAnswer)>()
+    /// Kept for its memory.
+    private var batch: [Proposal] = []
+
+    init(_ member: inout Member) {
+        let (log, now) = (member.log, member.now)
+        let machine = LeaderMachine(
+            options: member.options, configuration: member.membership.configuration,
+            lastSeen: member.membership.pending,
+            acceptedEpoch: log.acceptedEpoch, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
+            history: log.recent, now: now)
+        hub = LearnerHub(machine, &member)
+        for (link, bytes) in member.earlyLinks.take() {
+            hub.accept(link, now: now)
+            hub.machine.received(bytes.span, on: link, now: now)
+        }
+    }
+
+    // MARK: A turn
+
+    /// - Parameter mayCommitMore: nothing else has moved in this step.
+    mutating func step(_ member: inout Member, mayCommitMore: Bool) -> RoleStep {
+        hub.machine.commitStep = member.commitStep
+        let actions = hub.machine.takeActions()
+        for action in actions {
+            if case .stepDown(let reason) = action { return .ended(Self.steppingDown + reason) }
+            perform(action, &member)
+        }
+        var moved = answerAboutSessions(&member) || !actions.isEmpty
+        // Syncs of own clients are answered as far as this server is known to lead.
+        if let newest = member.server.leads(through: hub.machine.leadsThrough, at: member.moment) {
+            hub.machine.confirmForSync(now: max(member.now, newest))
+            moved = true
+        }
+        // Who is retiring commits nothing more: what clients still want is lost with their connections.
+        if hub.machine.takesProposals, member.diskTakesMore { fillBatch(&member) }
+        if !batch.isEmpty { return propose(&member) }
+        guard !moved, mayCommitMore, hub.machine.hasMoreToCommit, !member.server.connections.budget.isSpent else {
+            return moved ? .moved : .idle
+        }
+        hub.machine.commitMore(now: member.now)
+        return .moved
+    }
+
+    private mutating func fillBatch(_ member: inout Member) {
+        guard afterChange.isEmpty else { return swap(&batch, &afterChange) }
+        guard member.server.pipeline.hasProposals else { return }
+        var (window, now) = (hub.machine.window, member.now)
+        window.setRoundTrip(milliseconds: member.elector.roundTripMilliseconds)
+        while let proposal = member.server.nextProposal(if: { window.admits($0, now: now) }) { batch.append(proposal) }
+        hub.machine.window = window
+    }
+
+    /// Sends the batch to the own log and to the followers.
+    private mutating func propose(_ member: inout Member) -> RoleStep {
+        defer { batch.removeAll(keepingCapacity: true) }
+        var next = hub.machine.nextZxid
+        for index in batch.indices {
+            let proposal = batch[index]
+            guard next == proposal.zxid else {
+                return .ended("zxid rollover: the zxids of epoch \(member.log.currentEpoch) are used up")
+            }
+            let isChange = proposal.operation == .reconfig
+            if isChange {
+                // What comes before it is for the old configuration alone.
+                hub.machine.propose(Array(batch[..<index]), now: member.now)
+                announce(proposal, &member)
+                (afterChange, batch) = (Array(batch[(index + 1)...]), [proposal])
+            }
+            member.append(proposal)
+            proposalSizes.record(proposal.byteCount)
+            member.server.metrics.proposals &+= 1
+            if isChange { break }
+            next = proposal.zxid.successor
+        }
+        hub.machine.propose(batch, now: member.now)
+        return .moved
+    }
+
+    /// From this transaction on both configurations have a say.
+    private mutating func announce(_ proposal: Proposal, _ member: inout Member) {
+        guard case .reconfigure(_, let text?, _) = proposal.transaction.change,
+            let coming = try? EnsembleConfiguration(text: String(decoding: text, as: UTF8.self))
+        else { return }
+        hub.machine.reconfigure(to: coming, at: proposal.zxid)
+        member.expect(coming)
+    }
+
+    private mutating func perform(_ action: LeaderAction, _ member: inout Member) {
+        switch action {
+        case .commit(let zxid): member.commit(through: zxid)
+        case .forwarded(let link, let request, _) where request.operation == .sync:
+            hub.machine.sync(on: link, behind: member.server.pipeline.preparer.lastZxid, now: member.now)
+        case .forwarded(let link, let request, let identities):
+            member.server.forwarded(request, identities: identities, from: .learner(link.rawValue), at: member.moment)
+        case .revalidate(let link, let session, let timeout, let isPing):
+            if !isPing { member.server.metrics.revalidations += 1 }
+            revalidate(session, of: link, timeoutMilliseconds: timeout, isPing: isPing, &member)
+        case .saveAcceptedEpoch(let epoch): member.storage.add(.saveAcceptedEpoch(epoch))
+        case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch)
+        case .saveClaim(let claim): member.updateLineage { $0.claim = claim }
+        case .adopt(let configuration, let next):
+            // If another server leads under it, the machine steps down when its learners have heard of it.
+            member.candidacy.designated = next == member.options.myID ? nil : next
+            member.adopt(configuration)
+            refreshView(&member)
+        case .activate(let epoch):
+            member.lineage.joined(hub.machine.naming?.trail)
+            member.updateLineage()
+            member.serve(as: .leader, in: epoch)
+            refreshView(&member)
+            member.actions.log(.info, "leads epoch \(epoch)", .leading)
+            member.actions.append(.roleChanged(.leader))
+        case .synchronised(let link, let id):
+            member.server.metrics.synchronised(link)
+            refreshView(&member)
+            member.actions.log(.info, "server \(id) is up to date")
+        case .standAside:
+            member.candidacy.standAside(roundTripMilliseconds: member.elector.roundTripMilliseconds, now: member.now)
+        case .starved: member.elector.starved(now: member.now)
+        case .send, .sendLater, .close, .needSnapshot, .needHistory, .touched, .note, .stepDown:
+            hub.perform(action, &member)
+        }
+    }
+
+    /// Tells the preparer how things stand, for changes of the ensemble.
+    func refreshView(_ member: inout Member) {
+        guard member.options.reconfigEnabled, hub.machine.phase == .leading else { return }
+        let configuration = member.membership.configuration
+        member.server.setEnsemble(
+            EnsembleView(
+                configuration: configuration, lastSeen: hub.machine.pending?.configuration ?? configuration,
+                synced: hub.machine.syncedServers, standaloneEnabled: member.membership.standaloneEnabled))
+    }
+
+    // MARK: Sessions
+
+    /// Takes the questions of this server's own clients, and gives the answers that may be given.
+    /// - Returns: whether there was a question or an answer. A question may have queued PINGs.
+    private mutating func answerAboutSessions(_ member: inout Member) -> Bool {
+        var moved = false
+        for case .revalidate(let session, let timeout, let isPing) in member.server.takeLeaderCalls() {
+            revalidate(session, of: nil, timeoutMilliseconds: timeout, isPing: isPing, &member)
+            moved = true
+        }
+        guard !sessionAnswers.isEmpty, let followed = hub.machine.followedAt else { return moved }
+        while let (_, link, answer) = sessionAnswers.popFirst(where: { $0.asked <= followed }) {
+            if let link {
+                hub.machine.answer(answer, on: link, now: member.now)
+            } else {
+                member.server.revalidated(answer.session, isValid: answer.isValid, at: member.moment)
+            }
+            moved = true
+        }
+        return moved
+    }
+
+    private mutating func revalidate(
+        _ session: SessionID, of link: LinkID?, timeoutMilliseconds: Int32, isPing: Bool, _ member: inout Member
+    ) {
+        let place = link.map { SessionPlace.learner($0.rawValue) } ?? .here
+        let isValid = member.server.revalidate(
+            session, by: place, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing, at: member.moment)
+        sessionAnswers.append((member.now, link, RevalidationAnswer(session: session, isValid: isValid)))
+        hub.machine.confirm(now: member.now)
+    }
+
+    // MARK: Time
+
+    func nextDeadline(_ member: Member) -> Instant {
+        guard hub.machine.phase < .leading else { return hub.machine.nextDeadline }
+        return min(hub.machine.nextDeadline, min(stallDeadline(member), gatheringDeadline(member)))
+    }
+
+    /// A leader whose disk is behind by `syncLimit` steps down if the others can go on without it. So does one that was elected and
+    /// does not get to lead: it answers pulses all the while, so nobody else can tell.
+    /// - Returns: why the role ends, if it does.
+    mutating func tick(_ member: inout Member) -> String? {
+        let (now, roundTrip) = (member.now, member.elector.roundTripMilliseconds)
+        // One step in any case: reads must not keep commits from getting on.
+        hub.machine.commitMore(now: now)
+        if now >= hub.machine.nextDeadline {
+            hub.machine.tick(now: now, extraBeats: member.extraBeats(roundTripMilliseconds: roundTrip))
+        }
+        if let since = member.storage.backlog.waitsSince,
+            now.milliseconds(since: since) >= member.options.syncMilliseconds, hub.machine.isDispensable
+        {
+            return Self.steppingDown + member.diskStall(since: since)
+        }
+        let isStalled = now >= stallDeadline(member)
+        guard isStalled || now >= gatheringDeadline(member), let since = member.candidacy.attemptSince else {
+            return nil
+        }
+        member.candidacy.gaveWay(roundTripMilliseconds: roundTrip, now: now)
+        if isStalled { return Self.steppingDown + member.diskStall(since: member.diskWaitsSince) }
+        let ports =
+            member.membership.configuration.member(member.options.myID)?.addresses.map { "\($0.quorumPort)" } ?? []
+        return Self.steppingDown + "no quorum has connected to the quorum port \(ports.joined(separator: ", ")) within "
+            + "\(now.milliseconds(since: since)) ms"
+    }
+
+    private func stallDeadline(_ member: Member) -> Instant {
+        guard member.candidacy.attemptSince != nil, hub.machine.phase < .leading, member.elector.machine.isDispensable
+        else { return .distantFuture }
+        return member.stallDeadline
+    }
+
+    /// Only where a quorum of the voters answers pulses: those of the reference may pause for longer.
+    private func gatheringDeadline(_ member: Member) -> Instant {
+        guard let since = member.candidacy.attemptSince, hub.machine.phase == .gatheringEpochs else {
+            return .distantFuture
+        }
+        let (options, elector) = (member.options, member.elector)
+        guard options.leaderTimeoutMilliseconds > 0, options.maximumWaitForEpochMilliseconds >= 0,
+            member.membership.configuration.isQuorum({ $0 == options.myID || elector.monitor.settings(of: $0) != nil })
+        else { return .distantFuture }
+        // A server that the others need may be ahead of them, and then nobody else can lead.
+        let patience = member.candidacy.patienceMilliseconds * (elector.machine.isDispensable ? 1 : 4)
+        let isChosen = options.maximumWaitForEpochMilliseconds > EnsembleOptions.defaultWaitForEpochMilliseconds
+        return since.advanced(byMilliseconds: max(patience, isChosen ? options.maximumWaitForEpochMilliseconds : 0))
+            .advanced(byMilliseconds: (2 + options.handshakeRoundTrips) * elector.roundTripMilliseconds)
+    }
+}

@@ -1,0 +1,66 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveStorage
+import ConclaveTree
+import ConclaveWire
+
+/// The servers that learn from this one: a leader's followers and observers, or the observers that hang on a follower.
+struct LearnerHub: Sendable {
+    var machine: LeaderMachine
+    private var links: [LinkID] = []
+
+    init(_ machine: LeaderMachine, _ member: inout Member) {
+        self.machine = machine
+        self.machine.naming = member.makeNaming()
+    }
+
+    /// Reaches into an optional hub without copying it.
+    mutating func update(_ body: (inout LearnerHub) -> Void) { body(&self) }
+
+    mutating func accept(_ link: LinkID, now: Instant) {
+        links.append(link)
+        machine.learnerConnected(link, now: now)
+    }
+
+    mutating func closed(_ link: LinkID, now: Instant) {
+        links.removeAll { $0 == link }
+        machine.learnerClosed(link, now: now)
+    }
+
+    mutating func tell(_ progress: Snapshotter.Progress, now: Instant) {
+        switch progress {
+        case .moved: break
+        case .began(let links, let zxid): for link in links { machine.snapshotReady(link, zxid: zxid, now: now) }
+        case .sent(let links): for link in links { machine.snapshotSent(link, now: now) }
+        }
+    }
+
+    /// Does what is the same in both roles. The role has dealt with all other actions.
+    mutating func perform(_ action: LeaderAction, _ member: inout Member) {
+        switch action {
+        case .send(let link, let bytes): member.actions.append(.link(.send(link, bytes)))
+        case .sendLater(let link, let bytes): member.actions.append(.link(.sendLater(link, bytes)))
+        case .close(let link, let end):
+            links.removeAll { $0 == link }
+            member.storage.forgetHistoryQuestions(of: link)
+            member.close(link, "\(end)")
+        case .needSnapshot(let link):
+            member.snapshots.send(to: link)
+            member.server.metrics.snapshotNeeded(by: link, among: links)
+        case .needHistory(let link, let after, let through, let isFirst):
+            let bytes = member.server.tree.snapshotBytes
+            member.storage.readHistory(
+                .init(link: link, after: after, through: through, isFirst: isFirst, treeBytes: bytes))
+        case .touched(_, let touches): member.server.touched(touches, at: member.moment)
+        case .note(let event): member.actions.append(.note(event))
+        case .saveAcceptedEpoch, .saveCurrentEpoch, .saveClaim, .adopt, .activate, .commit, .forwarded, .revalidate,
+            .synchronised, .standAside, .starved, .stepDown:
+            break
+        }
+    }
+
+    func end(_ member: inout Member) {
+        for link in links { member.close(link, "the role has ended") }
+        member.storage.forgetHistoryQuestions(of: nil)
+    }
+}

@@ -1,0 +1,47 @@
+import ConclaveCore
+import ConclaveWire
+
+// What fake servers write and tests read, and the product does not.
+
+extension ByteWriter {
+    /// A whole reply whose body is a stat, or nothing.
+    package mutating func writeReplyFrame(xid: Int32, zxid: Zxid, error: ZooKeeperError.Code = .ok, stat: Stat? = nil) {
+        let start = openReplyFrame(xid: xid, zxid: zxid, error: error)
+        if let stat { writeStat(stat) }
+        closeLength(at: start)
+    }
+}
+
+extension OperationCode {
+    /// Whether ``ClientRequest/decode(_:from:)`` knows the operation. What it does not know, servers answer with
+    /// unimplemented instead of a marshalling error.
+    package var isClientRequest: Bool {
+        switch self {
+        case .create, .create2, .createContainer, .createTTL, .delete, .exists, .getData, .setData, .getACL, .setACL,
+            .getChildren, .getChildren2, .sync, .ping, .check, .multi, .multiRead, .reconfig, .checkWatches,
+            .removeWatches,
+            .auth, .sasl, .setWatches, .setWatches2, .getEphemerals, .getAllChildrenNumber, .addWatch, .whoAmI,
+            .closeSession:
+            true
+        default: false
+        }
+    }
+}
+
+extension SnapshotCodec {
+    package static func readSessions(from reader: inout ByteReader) throws(DecodingError) -> [SnapshotSession] {
+        let count = try reader.readCount(minimumElementBytes: 12)
+        var sessions: [SnapshotSession] = []
+        sessions.reserveCapacity(count)
+        for _ in 0..<count { sessions.append(try readSession(from: &reader)) }
+        return sessions
+    }
+
+    package static func readACLTable(from reader: inout ByteReader) throws(DecodingError) -> [SnapshotACL] {
+        let count = try reader.readCount(minimumElementBytes: 12)
+        var table: [SnapshotACL] = []
+        table.reserveCapacity(count)
+        for _ in 0..<count { table.append(try readACLEntry(from: &reader)) }
+        return table
+    }
+}

@@ -24,7 +24,9 @@ extension LeaderMachine {
     /// Needed after at least ``EnsembleOptions/learnerBurstBytes`` were sent at one time; more often does no harm.
     package mutating func drained(_ link: LinkID, now: Instant) {
         guard let slot = slot(of: link) else { return }
-        if !learners[slot].stream.isOpen, learners[slot].stream.drained(source(for: slot, now: now), into: &actions) {
+        if !learners[slot].stream.isOpen,
+            learners[slot].stream.drained(source(for: slot, mayOpen: false, now: now), into: &actions)
+        {
             noticeProgress(slot)
         }
         sweep()
@@ -55,7 +57,8 @@ extension LeaderMachine {
         sweep()
     }
 
-    private func source(for slot: Int, now: Instant) -> LearnerStream.Source {
+    /// - Parameter mayOpen: whether DIFF, TRUNC or SNAP may be sent. Their offer costs the decoding of a transaction.
+    private func source(for slot: Int, mayOpen: Bool = true, now: Instant) -> LearnerStream.Source {
         let learner = learners[slot]
         // What a learner is told here it brings into force, so a change that is not committed must not be in it, except for
         // one that comes into force together with this leader.
@@ -66,7 +69,8 @@ extension LeaderMachine {
             history: history, lastCommitted: tracker.lastCommitted,
             outstanding: learner.isObserver ? RingBuffer() : tracker.outstanding,
             newLeader: QuorumPacket(.newLeader, zxid: epochStart, data: text),
-            offer: learner.knowsIDs ? naming?.offer(to: learner.lastZxid, history, start: own.lastZxid) : nil,
+            offer: mayOpen && learner.knowsIDs
+                ? naming?.offer(to: learner.lastZxid, history, start: own.lastZxid) : nil,
             deadline: now.advanced(byMilliseconds: options.initMilliseconds))
     }
 

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveReplica
+import ConclaveSystem
 import ConclaveTree
 
 /// The part of an answer that is made off the loop.
@@ -9,7 +10,7 @@ typealias AnswerJob = @Sendable () throws -> JSONObject
 struct ListCommands {
     typealias Answer = (connection: HTTPConnection, send: (@escaping AnswerJob) -> Void)
 
-    /// How many paths are checked in one turn of the loop.
+    /// How many paths are checked in one turn of the loop at most. A turn also ends after a millisecond: deep paths cost more.
     static let sliceCount = 500
 
     private let context: AdminContext
@@ -68,7 +69,7 @@ struct ListCommands {
         try access.admit(caller)
         let tree = context.server.tree
         try requireFew(tree.sessions.count + tree.ephemeralCount, "sessions and ephemeral nodes")
-        let expiries = context.server.expiries().global
+        let expiries = context.server.expiries()
         let nodes = tree.sessionsWithEphemerals.flatMap { owner in
             tree.ephemerals(of: owner, limit: .max).map { (owner: owner, slot: Int($0.rawValue)) }
         }
@@ -78,7 +79,7 @@ struct ListCommands {
             else { return nil }
             return view.path(of: node).map { (entry.owner, $0) }
         } then: { listed in
-            let times = expiries.map { ("\($0.deadline.milliseconds)", $0.sessions.map(\.rawValue)) }
+            let times = expiries.global.map { ("\($0.deadline.milliseconds)", $0.sessions.map(\.rawValue)) }
             let owners = Dictionary(grouping: listed, by: \.0).sorted { $0.key < $1.key }
             let paths = owners.map { ("\($0.rawValue)", $1.map(\.1).sorted().map(\.text)) }
             return [
@@ -102,8 +103,12 @@ struct ListCommands {
                 return true
             }
             let view = access.view(for: caller)
-            listed += rest.prefix(Self.sliceCount).compactMap { visible(view, $0) }
-            rest = rest.dropFirst(Self.sliceCount)
+            let end = SystemClock.now().advanced(byMilliseconds: 1)
+            for entry in rest.prefix(Self.sliceCount) {
+                rest = rest.dropFirst()
+                if let shown = visible(view, entry) { listed.append(shown) }
+                if SystemClock.now() >= end { break }
+            }
             if rest.isEmpty { answer.send { [listed] in format(listed) } }
             return rest.isEmpty
         }

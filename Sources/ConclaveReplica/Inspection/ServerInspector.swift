@@ -68,17 +68,11 @@ package struct ServerInspector {
         }
     }
 
-    /// `local` is `nil` on a server that makes no local sessions.
-    package func expiries() -> (global: Expiries, local: Expiries?) {
-        func sorted(_ sessions: [SessionID], by expiry: SessionExpiry) -> Expiries {
-            Dictionary(grouping: sessions, by: expiry.end(of:)).compactMap { end, ending in end.map { ($0, ending) } }
-                .sorted { $0.deadline < $1.deadline }
-        }
-        let (sessions, local) = (server.sessions, server.sessions.local.expiry)
-        return (
-            sorted(tree.sessions.keys.sorted(), by: sessions.expiry),
-            sessions.makesLocalSessions ? sorted(local.sessions, by: local) : nil
-        )
+    package func expiries() -> SessionDeadlines {
+        let sessions = server.sessions
+        return SessionDeadlines(
+            open: Array(tree.sessions.keys), ofGlobal: sessions.expiry,
+            ofLocal: sessions.makesLocalSessions ? sessions.local.expiry : nil)
     }
 
     /// At most `limit` sessions, sorted. For display only: which ones they are depends on hashes.
@@ -98,6 +92,22 @@ package struct ServerInspector {
 
 @available(*, unavailable)
 extension ServerInspector: Sendable {}
+
+/// When sessions expire. They are sorted only when asked for, which may be off the loop.
+package struct SessionDeadlines: Sendable {
+    fileprivate let open: [SessionID]
+    fileprivate let ofGlobal: SessionExpiry
+    fileprivate let ofLocal: SessionExpiry?
+
+    package var global: ServerInspector.Expiries { Self.group(open.sorted(), by: ofGlobal) }
+    /// `nil` on a server that makes no local sessions.
+    package var local: ServerInspector.Expiries? { ofLocal.map { Self.group($0.sessions, by: $0) } }
+
+    private static func group(_ sessions: [SessionID], by expiry: SessionExpiry) -> ServerInspector.Expiries {
+        Dictionary(grouping: sessions, by: expiry.end(of:)).compactMap { end, ending in end.map { ($0, ending) } }
+            .sorted { $0.deadline < $1.deadline }
+    }
+}
 
 /// What operators may ask about one connection.
 package struct ConnectionReport: Sendable {

@@ -251,7 +251,7 @@ package struct ServerMachine: Sendable {
 
     mutating func takeTouches() -> [SessionTouch] { forwarder.takeTouches() }
 
-    mutating func relay(_ call: LeaderCall, of observer: UInt64) { forwarder.relay(call, of: observer) }
+    mutating func relay(_ call: LeaderCall, of link: UInt64) { forwarder.relay(call, of: link, &connections) }
 
     mutating func enqueue(_ proposal: Proposal) { pipeline.enqueue(proposal) }
 

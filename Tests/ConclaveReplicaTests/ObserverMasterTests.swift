@@ -55,6 +55,28 @@ struct ObserverMasterTests {
         #expect(alone.role(2) == .observer && alone.master(of: 2) == 1)
     }
 
+    @Test(
+        "What a client sends to a follower is not done when it has gone to that follower's observer",
+        arguments: [false, true])
+    func movedToObserver(whileJoining: Bool) throws {
+        var (ring, leader) = try Self.ring(4, observers: 1)
+        let follower = try #require(ring.master(of: 4))
+        var (old, session) = try ring.greet(follower, .new(timeout: 40_000))
+        let known = try #require(session)
+        if whileJoining {
+            ring.silence(leader)
+            (old, session) = try ring.greet(follower, .again(known))
+            #expect(session == nil)
+        }
+        let (new, _) = try ring.greet(4, .again(known))
+        ring.endSilence()
+        ring.advance(milliseconds: 100)
+        ring.create(1...1, on: new, at: 4)
+        ring.create(2...2, on: old, at: follower)
+        #expect(ring.shows(1, at: leader) && !ring.shows(2, at: leader))
+        #expect(ring.closed[old] == .sessionMoved(known.session))
+    }
+
     @Test("What a client has sent to one observer is not done when it has gone to another of the same follower")
     func moved() throws {
         var (ring, leader) = try Self.ring(4, observers: 2)

@@ -122,7 +122,7 @@ struct RequestForwarder: Sendable {
 
     // MARK: For observers
 
-    mutating func relay(_ call: LeaderCall, of observer: UInt64) {
+    mutating func relay(_ call: LeaderCall, of observer: UInt64, _ connections: inout ConnectionTable) {
         switch call {
         case .request(var request, let identities):
             switch request.operation {
@@ -133,9 +133,18 @@ struct RequestForwarder: Sendable {
             }
             calls.append(.request(request, identities))
         case .revalidate(let session, let timeout, let isPing):
-            if !isPing { observers[session] = observer }
+            if !isPing { move(session, to: observer, &connections) }
             let question = Question.observer(observer, isHere: observers[session] == observer)
             ask(question, about: session, timeoutMilliseconds: timeout, isPing: isPing)
+        }
+    }
+
+    /// The leader sees no move, so this server must end its own connections that have the session or wait for it.
+    private mutating func move(_ session: SessionID, to observer: UInt64, _ connections: inout ConnectionTable) {
+        observers[session] = observer
+        connections.close(session: session, .sessionMoved(session))
+        for case .join(let id) in questions[session] ?? RingBuffer() {
+            if let slot = connections.slot(of: id) { connections.close(slot, .sessionMoved(session)) }
         }
     }
 

@@ -53,7 +53,10 @@ extension DataTree {
         }
         guard effects.recordsPartStats else { return }
         guard let changed else { return effects.partStats.append(nil) }
-        effects.partStats.append(stat(of: NodeIndex(rawValue: changed)))
+        var after = stat(of: NodeIndex(rawValue: changed))
+        // A quota's usage node has been filled in by now. The reference answers with the length of what the client wrote.
+        if record.operation != .setACL { after.dataLength = Int32(clamping: data.count) }
+        effects.partStats.append(after)
     }
 
     /// A leader has begun an epoch: its number counts as seen, although no transaction bears it.

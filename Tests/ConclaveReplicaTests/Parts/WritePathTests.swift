@@ -107,6 +107,18 @@ struct WritePathTests {
         #expect(server.tree.digest == tree.digest)
     }
 
+    @Test("The create of a quota's usage node is answered with the length that the client wrote, as by Apache's server")
+    func usageNode() throws {
+        var server = MachineHarness()
+        let client = try server.connect().id
+        _ = try server.perform(.create("/zookeeper/quota/a"), on: client)
+        server.send(.create("/zookeeper/quota/a/zookeeper_stats", [1, 2]), on: client)
+        server.sync()
+        var reply = ByteReader(try #require(try server.nextFrame(client)))
+        _ = (try ReplyHeader(from: &reply), try reply.readPath())
+        #expect(try reply.readStat().dataLength == 2)
+    }
+
     @Test("A multi with too many parts is a bad argument at a follower as at the leader")
     func multiLimit() throws {
         var pair = LeaderAndLearner { $0.multiLimit = 1 }

@@ -140,6 +140,7 @@ extension ReplicaMachine {
     package var phase: Phase { role.phase }
     package var servingRole: ServingRole { member.server.role }
     package var tree: DataTree { _read { yield member.server.tree } }
+    package var lastApplied: Zxid { member.server.pipeline.tree.lastProcessed }
     package var currentEpoch: Int64 { member.log.currentEpoch }
     /// Who leads, as far as this server knows.
     package var leaderID: ServerID? { phase == .leading ? options.myID : role.learning?.value.machine.leader }

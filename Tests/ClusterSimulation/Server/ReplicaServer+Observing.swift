@@ -27,7 +27,9 @@ extension ReplicaServer {
 
     /// Tells of what is to become of the history, before anybody hears of its effect.
     mutating func observeSteps(_ world: inout World) {
-        while observedSteps < replica?.waitingStepCount ?? 0, let step = replica?.waitingStep(observedSteps) {
+        while observedSteps < replica?.inPlace({ $0.waitingStepCount }) ?? 0,
+            let step = replica?.waitingStep(observedSteps)
+        {
             observedSteps += 1
             observe(step, &world)
         }
@@ -99,7 +101,7 @@ extension ReplicaServer {
 
     /// Tells of everything that was applied and shown since the last call.
     mutating func observeApplied(_ world: inout World) {
-        guard shownThrough != nil, let last = replica?.tree.lastProcessed else { return }
+        guard shownThrough != nil, let last = replica?.inPlace({ $0.lastApplied }) else { return }
         if last != shownThrough { world.tap(.delivered(through: last)) }
         observeApplied(through: last, &world)
     }
@@ -108,7 +110,7 @@ extension ReplicaServer {
         guard let shown = shownThrough, last > shown else { return }
         while let first = unapplied.first, first <= last {
             _ = unapplied.popFirst()
-            let isNow = first == replica?.tree.lastProcessed
+            let isNow = first == replica?.inPlace({ $0.lastApplied })
             world.observe(.applied(first, digest: isNow ? digest : nil))
         }
         shownThrough = last
@@ -128,6 +130,12 @@ extension ReplicaServer {
         world.note("\(event.level): \(event.message)")
         if event.level == .error { world.fail("servers report no errors", event.message) }
     }
+}
+
+extension ReplicaMachine {
+    /// For what is asked after every event: reading through an optional copies the whole machine.
+    @inline(never)
+    mutating func inPlace<Value>(_ read: (inout ReplicaMachine) -> Value) -> Value { read(&self) }
 }
 
 extension LogEntry {

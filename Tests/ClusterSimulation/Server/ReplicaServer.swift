@@ -220,7 +220,7 @@ package struct ReplicaServer: SimulatedServer {
             if order.isBackground { backgroundJobs.append(order) } else { orders.append(order) }
             world.orderStorage(bytes: order.byteCount, syncs: order.syncs)
         }
-        observedSteps = replica?.waitingStepCount ?? 0
+        observedSteps = replica?.inPlace({ $0.waitingStepCount }) ?? 0
         guard cluster.hasPhysics, let total = replica?.workNanoseconds else { return }
         world.work(nanoseconds: Int64((total - exchange(&worked, with: total)) * Physics.scale))
     }

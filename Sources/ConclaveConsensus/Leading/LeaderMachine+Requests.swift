@@ -46,27 +46,4 @@ extension LeaderMachine {
             learners[slot].answerSyncs(committed: tracker.lastCommitted, askedThrough: askedThrough, into: &actions)
         }
     }
-
-    // MARK: The lease
-
-    /// The latest moment at which a quorum is known to have followed this leader: no other had begun to lead before it, so a
-    /// session that was heard of then is not ended sooner than its time-out says. `nil` before there is such a moment.
-    package var followedAt: Instant? { phase == .leading ? lease.followedAt : nil }
-
-    /// No other server has begun to lead before this moment, or will.
-    package var leadsThrough: Instant { phase == .leading ? lease.end ?? .start : .start }
-
-    /// A PING was answered, or other quorums decide.
-    mutating func updateLease() {
-        guard !isRelay else { return }
-        lease.update(learners.indices.compactMap { voter($0) == nil ? nil : learners[$0].promise }, quorum: quorum)
-    }
-
-    /// Asks the followers for a sign of life, so that ``followedAt`` comes to this moment soon.
-    package mutating func confirm(now: Instant) { if phase == .leading, lease.confirm(now: now) { pingAll(now: now) } }
-
-    /// A client waits until ``leadsThrough`` has come to this moment, and more may follow.
-    package mutating func confirmForSync(now: Instant) {
-        if phase == .leading, lease.extend(now: now) { pingAll(now: now) }
-    }
 }

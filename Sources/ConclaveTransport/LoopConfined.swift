@@ -1,5 +1,6 @@
 /// Carries something that lives on one event loop across threads, without letting anybody touch it elsewhere.
-// SAFETY: `value` is only reached through `withValue`, which traps off the loop.
+// SAFETY: `value` is only reached through `withValue`, which traps off the loop; other threads call it inside
+// `submit` or `perform`. Any thread may release it last, so no `deinit` in `value` may touch the loop's state.
 package final class LoopConfined<Value>: @unchecked Sendable {
     private let loop: EventLoop
     private let value: Value

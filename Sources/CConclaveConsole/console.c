@@ -7,9 +7,18 @@ static const unsigned char html[] = {
 #embed "Page/console.html" suffix(, 0)
 };
 static const unsigned char css[] = {
-#embed "Page/console.css" suffix(, 0)
+#embed "Page/console.css" suffix(, )
+#embed "Page/recipes.css" suffix(, 0)
 };
+// The modules become one, without their `import` lines. So a file follows those that it imports, each import is one
+// line, and top-level names are unique across files.
 static const unsigned char js[] = {
+#embed "Page/parts.js" suffix(, )
+#embed "Page/requests.js" suffix(, )
+#embed "Page/ensemble.js" suffix(, )
+#embed "Page/tree.js" suffix(, )
+#embed "Page/sessions.js" suffix(, )
+#embed "Page/recipes.js" suffix(, )
 #embed "Page/console.js" suffix(, 0)
 };
 

@@ -7,7 +7,9 @@ package enum ConsolePage {
 
     /// The policy lets only this style and this script run, and makes every way from a string to markup an error.
     static let response: HTTPResponse = {
-        let (style, script) = (String(cString: conclave_console_css()), String(cString: conclave_console_js()))
+        let style = String(cString: conclave_console_css())
+        let lines = String(cString: conclave_console_js()).split(separator: "\n", omittingEmptySubsequences: false)
+        let script = lines.filter { !$0.hasPrefix("import ") }.joined(separator: "\n")
         let hash = { (text: String) in "'sha256-\(Base64.encode(SHA2.hash256(Array(text.utf8))))'" }
         var response = HTTPResponse.html(
             String(cString: conclave_console_html())

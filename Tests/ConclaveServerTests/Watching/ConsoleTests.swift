@@ -25,14 +25,19 @@ import Testing
     }
 
     @Test(
-        "The page holds each file as it is on disk, and its policy lets that run",
+        "The page holds each file but for its imports, and its policy lets that run",
         arguments: [("css", "style"), ("js", "script")])
     func page(ending: String, tag: String) throws {
-        let path = "../../../Sources/CConclaveConsole/Page/console." + ending
-        let file = try String(contentsOf: URL(filePath: path, relativeTo: URL(filePath: #filePath)), encoding: .utf8)
+        let folder = URL(filePath: "../../../Sources/CConclaveConsole/Page", relativeTo: URL(filePath: #filePath)).path
         let (page, policy) = (String(bytes: ConsolePage.response.body), ConsolePage.response.policy)
-        #expect(page.contains(">\(file)</\(tag)>") && !page.contains("console." + ending) && !file.contains("</" + tag))
-        #expect(policy.contains("\(tag)-src 'sha256-\(Base64.encode(SHA2.hash256(Array(file.utf8))))'"))
+        let element = page.components(separatedBy: "<" + tag)[1].components(separatedBy: "</" + tag)[0]
+        let content = String(element.drop { $0 != ">" }.dropFirst())
+        for name in try FileManager.default.contentsOfDirectory(atPath: folder) where name.hasSuffix("." + ending) {
+            let lines = try String(contentsOfFile: folder + "/" + name, encoding: .utf8).components(separatedBy: "\n")
+            #expect(content.contains(lines.filter { !$0.hasPrefix("import ") }.joined(separator: "\n")), "\(name)")
+        }
+        #expect(!page.contains("\"console." + ending))
+        #expect(policy.contains("\(tag)-src 'sha256-\(Base64.encode(SHA2.hash256(Array(content.utf8))))'"))
     }
 
     @Test("No view and no command tells a name, data or a hash that the caller could not read as a client")

@@ -15,6 +15,8 @@ static const unsigned char css[] = {
 static const unsigned char js[] = {
 #embed "Page/parts.js" suffix(, )
 #embed "Page/requests.js" suffix(, )
+#embed "Page/lists.js" suffix(, )
+#embed "Page/editing.js" suffix(, )
 #embed "Page/ensemble.js" suffix(, )
 #embed "Page/tree.js" suffix(, )
 #embed "Page/sessions.js" suffix(, )

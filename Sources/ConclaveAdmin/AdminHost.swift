@@ -21,6 +21,8 @@ package protocol AdminHost: AnyObject {
 
     /// Sends one request in a session of its own.
     func beginWrite(_ request: ClientRequest, of caller: AdminCaller) -> ConnectionID
+    /// Takes a session over and closes it. It ends as a write does.
+    func beginClose(_ session: SessionID, of caller: AdminCaller) -> ConnectionID
     /// - Returns: the outcome; `nil` while the write is under way, unless it is abandoned.
     func endWrite(_ id: ConnectionID, abandoning: Bool) -> ZooKeeperError.Code?
 

@@ -32,6 +32,7 @@ package final class Monitor {
         guard let admin else { return }
         let worker = try AdminWorker(loop: context.loop)
         self.worker = worker
+        ensemble.start()
         let (commands, console) = (CommandHandler(context, worker, metrics), ConsoleHandler(context, metrics, ensemble))
         try open(admin) { [metrics] request, connection throws(HTTPError) in
             if request.isForConsole { return try console.handle(request, connection) }

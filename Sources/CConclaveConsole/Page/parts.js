@@ -34,11 +34,17 @@ export function decode(bytes, isCut) {
   }
 }
 export const hex = bytes => Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
+// Counters are big-endian integers. No text begins with one of these bytes.
+export function storedInteger(bytes) {
+  if (![4, 8].includes(bytes.length) || ![0, 255].includes(bytes[0])) return null;
+  const bits = 8 * bytes.length;
+  return `${BigInt.asIntN(bits, BigInt('0x' + hex(bytes).replaceAll(' ', '')))} as a ${bits}-bit integer`;
+}
 export function preview(row) {
   if (row.closed) return tag('closed to you', 'soft');
   const bytes = bytesOf(row).slice(...row.shown ?? []);
   const isCut = bytesOf(row).length < row.size;
-  const whole = [...decode(bytes, isCut)?.replace(/\r?\n\s*/g, ' ↵ ') ?? hex(bytes)];
+  const whole = [...storedInteger(bytes) ?? decode(bytes, isCut)?.replace(/\r?\n\s*/g, ' ↵ ') ?? hex(bytes)];
   return whole.length ? text(whole.slice(0, 120).join('') + (isCut || whole.length > 120 ? '…' : '')) : null;
 }
 
@@ -56,13 +62,14 @@ export function span(milliseconds) {
   if (hours < 1) return `${minutes} min ${seconds % 60} s`;
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
-// Swedish dates are those of ISO 8601.
-export const date = time => time ? new Date(time).toLocaleString('sv') : null;
+// In the browser's zone. Swedish dates are those of ISO 8601.
+export const date = time => !time ? null :
+  new Date(time).toLocaleString('sv', {timeZoneName: 'shortOffset'}).replace(/GMT(\+0$)?/, 'UTC');
 
 export function table(titles, rows) {
   const cell = (content, index) => {
     const element = make('td', content);
-    element.dataset.title = titles[index];
+    element.dataset.title = titles[index]?.textContent ?? titles[index];
     return element;
   };
   return rows.length > 0 && make('table', make('thead', make('tr', titles.map(title => make('th', title)))),
@@ -75,16 +82,6 @@ export const pages = (view, asked, next) => (asked.from != null || next != null)
   next != null && link(view, {...asked, from: next}, 'Next page'));
 export const sessionLink = id => id && link('sessions', {id}, code(id));
 
-export function curve(values) {
-  const [box, line] = ['svg', 'polyline'].map(name => document.createElementNS('http://www.w3.org/2000/svg', name));
-  const [top, step] = [Math.max(1, ...values), 100 / Math.max(1, values.length - 1)];
-  box.setAttribute('viewBox', '0 0 100 20');
-  box.setAttribute('preserveAspectRatio', 'none');
-  line.setAttribute('points', values.map((value, index) => `${index * step},${19 - 18 * value / top}`).join(' '));
-  box.append(line);
-  return box;
-}
-
 export const field = (title, name, more = {}, kind = 'input') => make('label', title, set(make(kind), {name}, more));
 export const choice = (name, options) => set(make('select',
   Object.entries(options).map(([value, title]) => set(make('option', title), {value}))), {name, ariaLabel: name});
@@ -94,7 +91,7 @@ export const searchField = (asked, name, title) => set(make('input'),
 
 // Stays open and shows the reason if the action fails.
 export function dialog(title, verb, content, action) {
-  const [problem, submit] = [set(make('p'), {role: 'alert'}), make('button', verb)];
+  const [problem, submit] = [set(make('p'), {role: 'alert'}), make('button.primary', verb)];
   const form = make('form', make('h2', title), content, problem,
     make('div.bar', submit, button('Cancel', () => $('dialog').close())));
   form.onsubmit = async event => {
@@ -111,6 +108,9 @@ export function dialog(title, verb, content, action) {
   };
   $('dialog').replaceChildren(form);
   $('dialog').showModal();
+  // A stray Enter must not confirm.
+  if (!form.querySelector('input, textarea, select')) submit.nextSibling.focus({preventScroll: true});
+  form.addEventListener('click', event => event.target.closest('a') && $('dialog').close());
 }
 
 export const below = (path, name) => (path === '/' ? '' : path) + '/' + name;

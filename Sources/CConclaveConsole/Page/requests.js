@@ -11,7 +11,8 @@ export async function ask(what, values, body, proof = account.credential) {
   try {
     const address = `${location.origin}${location.pathname.replace(/\/$/, '')}/${what}?${query(values)}`;
     const method = body == null ? 'GET' : 'POST';
-    answer = await (await fetch(address, {method, headers, body, signal: AbortSignal.timeout(15e3)})).json();
+    const response = await fetch(address, {method, headers, body, signal: AbortSignal.timeout(15e3)});
+    answer = await (response.headers.get('Content-Type') === 'application/octet-stream' ? response.blob() : response.json());
   } catch {
     throw set(new Error('The server does not answer.' + (body == null ? '' : ' The outcome is unknown.')), {isSilence: true});
   }

@@ -25,6 +25,9 @@ struct CommandHandler {
     func handle(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) {
         let base = context.configuration.http.commandPath
         guard (request.path + "/").hasPrefix(base + "/") else {
+            if request.path == "/", request.isFromBrowser, context.configuration.http.console != .off {
+                return connection.respond(ConsolePage.redirection)
+            }
             throw HTTPError(404, "this port has \(ConsolePage.path), /metrics and \(base)")
         }
         let name = String(request.path.dropFirst(base.count + 1))

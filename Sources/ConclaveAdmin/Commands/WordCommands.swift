@@ -74,6 +74,7 @@ package enum WordCommands {
         if server.role == .leader, let sizes = facts.ensemble?.proposalSizes {
             text += "Proposal sizes last/min/max: \(sizes.last)/\(sizes.minimum)/\(sizes.maximum)\n"
         }
+        if clients == nil, let admin = AdminEndpoint(facts.configuration.http) { text += "Admin port: \(admin.text)\n" }
         if clients == nil, let history = server.history { text += "History: \(history)\n" }
         return text
     }

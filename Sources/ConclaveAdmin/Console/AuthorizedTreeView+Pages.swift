@@ -13,31 +13,6 @@ extension AuthorizedTreeView {
     private static let previewBytes = 1_024
     private static let claimBytes = 256
 
-    /// - Parameter slot: of the first child that is wanted.
-    func nodeView(_ path: NodePath, from slot: Int?, mayChange: Bool) throws(HTTPError) -> JSONObject {
-        guard let node = tree.find(path) else { throw HTTPError(404, "there is no such node") }
-        guard let stat = stat(of: node) else {
-            throw HTTPError(403, "this node's ACL does not let you read it")
-        }
-        let list = Array(tree.acl(of: node).prefix(Self.rowLimit))
-        let acl: [JSONObject] = (may(.admin, node) ? list : AccessControl.masked(list)).map {
-            [
-                "scheme": $0.identity.scheme, "id": String(bytes: $0.identity.id.utf8.prefix(Self.previewBytes)),
-                "permissions": $0.permissions.letters,
-            ]
-        }
-        let children = tree.children(of: node, from: slot.flatMap(tree.node(inSlot:)), limit: Self.rowLimit + 1)
-        let mayDelete = tree.parent(of: node).map { may(.delete, $0) } ?? false
-        return row(node, dataBytes: HTTPLimits.data.value).adding([
-            "path": path.text, "mzxid": stat.mzxid.description, "acl": acl, "aclCount": tree.acl(of: node).count,
-            "rows": children.prefix(Self.rowLimit).map { row($0, dataBytes: 80) },
-            "next": children.dropFirst(Self.rowLimit).first.map { Int($0.rawValue) },
-            "recipe": Recipe(at: node, self)?.kind.rawValue,
-            "mayWrite": mayChange && may(.write, node), "mayDelete": mayChange && mayDelete,
-            "mayCreate": mayChange && may(.create, node) && stat.ephemeralOwner == .none,
-        ])
-    }
-
     /// The survey only says where to look. Each recipe is recognised again, by what the caller may read now.
     func recipesView(_ candidates: some Sequence<Recipe>, at wall: WallTime) -> JSONObject {
         var cards: [JSONObject] = []
@@ -65,16 +40,6 @@ extension AuthorizedTreeView {
         ]
     }
 
-    func card(_ session: SessionID, _ report: SessionReport, rows: Int, showsIdentities: Bool) -> JSONObject {
-        let paths = tree.ephemerals(of: session, limit: Self.rowLimit + 1).compactMap(path(of:)).sorted()
-        return [
-            "id": session.description, "timeout": report.timeoutMilliseconds, "peer": report.connection?.peer,
-            "since": report.connection?.since.milliseconds, "requests": report.connection?.requests,
-            "identities": showsIdentities ? report.connection?.identities.publicNames : nil,
-            "nodes": paths.prefix(rows).map(\.text), "hasMore": paths.count > rows,
-        ]
-    }
-
     /// What the layout of a queue says about an item. `shown` is the range of the data that a user has given.
     private func item(_ node: NodeIndex, _ name: SequentialName?, claim: NodeIndex?) -> JSONObject {
         let shown = { (range: Range<Int>?) -> JSONObject in ["shown": range.map { [$0.lowerBound, $0.upperBound] }] }
@@ -86,7 +51,7 @@ extension AuthorizedTreeView {
     }
 
     /// The name belongs to the parent, which the caller has checked. All else needs the right to read the node itself.
-    private func row(_ node: NodeIndex, dataBytes: Int) -> JSONObject {
+    func row(_ node: NodeIndex, dataBytes: Int) -> JSONObject {
         let name: JSONObject = ["name": String(bytes: tree.name(of: node).prefix(HTTPLimits.path.value))]
         guard let stat = stat(of: node), let data = data(of: node, limitBytes: dataBytes) else {
             return name.adding(["closed": true])

@@ -40,6 +40,13 @@ final class AuthorizedTreeView {
         return node
     }
 
+    /// The node at a path that the caller knows: as for a client, only its own ACL counts.
+    func readableNode(at path: NodePath) throws(HTTPError) -> NodeIndex {
+        guard let node = tree.find(path) else { throw HTTPError(404, "there is no such node") }
+        guard mayRead(node) else { throw HTTPError(403, "this node's ACL does not let you read it") }
+        return node
+    }
+
     /// The path of a node, if it may be listed.
     func path(of node: NodeIndex) -> NodePath? {
         tree.path(of: node, limitBytes: HTTPLimits.path.value).flatMap { mayFind(node) ? $0 : nil }

@@ -14,23 +14,28 @@ struct ConsoleHandler {
     private let metrics: MetricsCollector
     private let ensemble: EnsembleView
     private let access: AdminAccess
+    private let slices: SliceQueue
+    private let peers: PeerSessions
 
     init(_ context: AdminContext, _ metrics: MetricsCollector, _ ensemble: EnsembleView) {
         self.context = context
         self.metrics = metrics
         self.ensemble = ensemble
         access = AdminAccess(context)
+        slices = SliceQueue(context)
+        peers = PeerSessions(context)
     }
 
     func handle(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) {
         guard context.configuration.http.console != .off else {
             throw HTTPError(404, "the console is off (conclave.console)")
         }
+        let name = request.path.dropFirst(ConsolePage.path.count + 1)
+        if name == PeerSessions.route { return try listConnections(request, connection) }
         guard context.configuration.http.showsConsole(to: connection.peer) else {
             throw HTTPError(403, "the console is shown only on the server's own machine (conclave.consoleFrom)")
         }
-        let name = request.path.dropFirst(ConsolePage.path.count + 1)
-        let isWrite = ["set", "create", "delete"].contains(name)
+        let isWrite = ["set", "create", "delete", "acl", "end-session"].contains(name)
         try request.require(isWrite ? "POST" : "GET")
         guard !name.isEmpty else { return connection.respond(ConsolePage.response) }
         // A page of another site cannot add a header without leave, and nothing here gives that.
@@ -43,18 +48,33 @@ struct ConsoleHandler {
             }
         }
         if isWrite { return try write(name, request, caller, connection) }
-        let view: JSONObject =
-            switch name {
-            case "ensemble": ensemble.page()
-            case "node":
-                try access.view(for: caller).nodeView(
-                    path(in: request), from: request.number("from").map { Int($0) }, mayChange: mayChange(caller))
-            case "sessions": try sessionsView(request, caller, connection)
-            case "recipes": try recipesView(request, access.view(for: caller))
-            default: throw HTTPError(404, "the console has no such view")
-            }
-        let frame: JSONObject = ["now": context.host.moment.wall.milliseconds, "you": caller.identities.publicNames]
-        connection.respond(.json(view.adding(frame)))
+        let nodes = NodePages(access: access, caller: caller, mayChange: mayChange(caller))
+        switch name {
+        case "ensemble": connection.respond(framed(ensemble.page(), caller))
+        case "data": connection.respond(try nodes.download(path(in: request)))
+        case "node" where request.text(of: "sort") != nil:
+            try answer(connection, caller, by: nodes.search(path(in: request), request))
+        case "node":
+            let page = try nodes.page(path(in: request), from: request.number("from").map { Int($0) })
+            connection.respond(framed(page, caller))
+        case "sessions": try showSessions(request, caller, connection)
+        case "recipes": connection.respond(framed(try recipesView(request, access.view(for: caller)), caller))
+        default: throw HTTPError(404, "the console has no such view")
+        }
+    }
+
+    private func framed(_ view: JSONObject, _ caller: AdminCaller) -> HTTPResponse {
+        let frame: JSONObject = [
+            "now": context.host.moment.wall.milliseconds, "you": caller.identities.publicNames,
+            "onlyReads": context.configuration.http.console != .write,
+        ]
+        return .json(view.adding(frame))
+    }
+
+    private func answer(
+        _ connection: HTTPConnection, _ caller: AdminCaller, by step: @escaping () throws(HTTPError) -> JSONObject?
+    ) throws(HTTPError) {
+        try slices.answer(connection) { () throws(HTTPError) in try step().map { framed($0, caller) } }
     }
 
     private func path(in request: HTTPRequest) throws(HTTPError) -> NodePath {
@@ -80,30 +100,30 @@ struct ConsoleHandler {
         return view.recipesView(wanted, at: wall).adding(["isCut": survey.isCut])
     }
 
-    private func sessionsView(
+    private func showSessions(
         _ request: HTTPRequest, _ caller: AdminCaller, _ connection: HTTPConnection
-    ) throws(HTTPError) -> JSONObject {
+    ) throws(HTTPError) {
         try access.requireTrust(caller, connection)
-        let (server, view) = (context.server, access.view(for: caller))
-        let total = server.tree.sessions.count + server.load.localSessions
-        let card = { (session: SessionID, rows: Int) in
-            server.report(of: session).map { view.card(session, $0, rows: rows, showsIdentities: caller.isSuper) }
+        let listings = peers.listings(includesLoopback: caller.isSuper || connection.peer?.isLoopback == true)
+        let pages = SessionPages(context, caller, listings)
+        if request.text(of: "id") != nil {
+            connection.respond(framed(try pages.page(of: SessionPages.session(in: request)), caller))
+        } else if request.text(of: "sort") != nil {
+            let step = pages.search(try ListQuery(request))
+            try answer(connection, caller) { step() }
+        } else {
+            connection.respond(framed(pages.page(from: Int(try request.number("from") ?? 0)), caller))
         }
-        if let text = request.text(of: "id") {
-            guard let number = UInt64(text.trimmingPrefix("0x"), radix: 16) else {
-                throw HTTPError(400, "the id of a session is a hexadecimal number")
-            }
-            guard let found = card(SessionID(rawValue: Int64(bitPattern: number)), AuthorizedTreeView.rowLimit) else {
-                throw HTTPError(404, "there is no such session")
-            }
-            return ["sessions": [found], "total": total]
+    }
+
+    /// For other servers, under the rule of the command `connections`. They ask unbidden, so a refusal is no failed login.
+    private func listConnections(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) {
+        try request.require("GET")
+        guard request["x-conclave"] == "console", context.host.trusts(connection.peer) else {
+            throw HTTPError(403, "this is answered only to the console of a server that conclave.wordsFrom admits")
         }
-        let all = server.sessions(limit: HTTPLimits.sessions.value)
-        let page = all.dropFirst(max(0, Int(try request.number("from") ?? 0))).prefix(AuthorizedTreeView.cardLimit)
-        return [
-            "sessions": page.compactMap { card($0, AuthorizedTreeView.cardRowLimit) }, "total": total,
-            "isCut": total > HTTPLimits.sessions.value, "next": page.endIndex < all.count ? page.endIndex : nil,
-        ]
+        let step = SessionPages(context, try access.caller(request, connection), []).connections()
+        try slices.answer(connection) { step() }
     }
 
     // MARK: Writes
@@ -117,6 +137,10 @@ struct ConsoleHandler {
     ) throws(HTTPError) {
         guard context.configuration.http.console == .write else {
             throw HTTPError(403, "this console only reads (conclave.console)")
+        }
+        if operation == "end-session" {
+            let session = try SessionPages.session(in: request)
+            return try SessionEnding(context: context, caller: caller, session: session).perform(connection)
         }
         guard caller.isSignedIn else { throw HTTPError(401, "sign in to change nodes") }
         let path = try path(in: request)
@@ -133,12 +157,29 @@ struct ConsoleHandler {
             }
         } else {
             guard let version = try request.number("version") else { throw HTTPError(400, "version is missing") }
+            if operation == "acl" {
+                return perform(.setACL(path: path, acl: try acl(in: request), version: version), caller, connection)
+            }
             make = {
                 operation == "set"
                     ? .setData(path: path, data: $0, version: version) : .delete(path: path, version: version)
             }
         }
         connection.readBody(limitBytes: HTTPLimits.data.value) { [self] in perform(make($0), caller, connection) }
+    }
+
+    /// The argument `entries` has a line `SCHEME:ID:RIGHTS` for each. The leader checks schemes and ids.
+    private func acl(in request: HTTPRequest) throws(HTTPError) -> [ACL] {
+        try (request.text(of: "entries") ?? "").split(separator: "\n").map { line throws(HTTPError) in
+            let parts = line.split(separator: ":", omittingEmptySubsequences: false)
+            let letters = parts.last ?? ""
+            let rights = Permissions.lettered.filter { letters.contains($0.letter) }.map(\.permission)
+            guard parts.count >= 3, rights.count == letters.count else {
+                throw HTTPError(400, "each line must be SCHEME:ID:RIGHTS, with rights out of cdrwa")
+            }
+            let id = parts.dropFirst().dropLast().joined(separator: ":")
+            return ACL(Permissions(rights), for: Identity(scheme: String(parts[0]), id: id))
+        }
     }
 
     private func perform(_ request: ClientRequest, _ caller: AdminCaller, _ connection: HTTPConnection) {

@@ -4,6 +4,8 @@ import ConclaveCore
 /// The console as a browser gets it: one page that loads nothing else. Its files are in `CConclaveConsole/Page`.
 package enum ConsolePage {
     package static let path = "/console"
+    /// For a browser that asks for the port's root.
+    static let redirection = HTTPResponse(status: 302, type: "text/plain", headers: [("Location", path)])
 
     /// The policy lets only this style and this script run, and makes every way from a string to markup an error.
     static let response: HTTPResponse = {

@@ -56,8 +56,13 @@ package enum HTTPLimits {
         beyond: "The others count as waiting.", reason: "Clients wait while they are sorted.")
 
     static let sessions = Limit(
-        "sessions that the console lists", 5_000, .sessions, beyond: "The others are found by their id.",
-        reason: "Clients wait while they are sorted.")
+        "connections of another server that the console asks for", 5_000, .connections,
+        beyond: "Its sessions are listed without their connections. Its own console has them.",
+        reason: "Its clients wait while it answers `cons`.")
+
+    static let searches = Limit(
+        "searches of the console that run at once", 16, .items, beyond: "Status 429. The page tries again.",
+        reason: "They share half a millisecond of each turn of the server's loop.")
 
     /// For the page of all limits.
     package static let all: [(title: String, limits: [Limit])] = [
@@ -65,7 +70,7 @@ package enum HTTPLimits {
             "Admin port and console",
             [
                 head, connections, idleTime, listed, answer, upload, filePart, openFiles, fileAnswerTime, data, path,
-                recipes, contenders, sessions,
+                recipes, contenders, sessions, searches,
             ]
         )
     ]

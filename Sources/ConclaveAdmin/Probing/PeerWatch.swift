@@ -31,7 +31,10 @@ final class PeerWatch {
             awaited += 1
             WordProbe.ask("srvr", host: host, port: port, on: loop, timeoutMilliseconds: Self.roundMilliseconds) {
                 [self] answer in
-                statuses[member.id] = ServerStatus(answer)
+                var status = ServerStatus(answer)
+                // One of them is the probe's.
+                status.connections = status.connections.map { max(0, $0 - 1) }
+                statuses[member.id] = status
                 awaited -= 1
                 if awaited == 0 { last = (asked, statuses) }
             }

@@ -47,6 +47,7 @@ package struct ServerStatus: Sendable {
     package var received: Int?
     package var averageMilliseconds: Double?
     package var longestMilliseconds: Double?
+    var admin: AdminEndpoint?
 
     init(mode: Mode) { self.mode = mode }
 
@@ -73,6 +74,7 @@ package struct ServerStatus: Sendable {
             }
             (connections, outstanding) = (count("Connections"), count("Outstanding"))
             (nodes, received) = (count("Node count"), count("Received"))
+            admin = value("Admin port").flatMap { AdminEndpoint(text: $0) }
             let times = value("Latency min/avg/max")?.split(separator: "/").map(Self.number) ?? []
             if times.count == 3 { (averageMilliseconds, longestMilliseconds) = (times[1], times[2]) }
         }

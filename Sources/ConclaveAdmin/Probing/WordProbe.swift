@@ -4,7 +4,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Asks another server a four-letter word.
+/// Asks another server a four-letter word, or sends it another request whose answer ends with the connection.
 package final class WordProbe: ConnectionDelegate {
     package enum Answer: Equatable, Sendable {
         case text(String)

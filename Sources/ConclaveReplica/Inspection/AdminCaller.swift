@@ -59,9 +59,10 @@ package struct AdminCaller: Sendable {
     }
 
     /// A line for the audit log about something that it has asked for.
-    package func auditEntry(_ operation: String, _ outcome: AuditEntry.Outcome) -> AuditEntry {
+    package func auditEntry(_ operation: String, _ outcome: AuditEntry.Outcome, session: SessionID? = nil) -> AuditEntry
+    {
         var entry = AuditEntry(operation, outcome)
-        entry.identities = identities
+        (entry.identities, entry.session) = (identities, session)
         return entry
     }
 }

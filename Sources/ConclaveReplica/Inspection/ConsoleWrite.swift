@@ -3,18 +3,20 @@ import ConclaveWire
 
 /// A write of the console. It is sent as a client would, in a session of its own: ACLs, quotas, the audit log and the leader all apply.
 package enum ConsoleWrite {
+    /// - Parameter session: one to take over, as its client would after a lost connection. It is closed like a new one.
     /// - Returns: a connection without a socket.
     package static func begin(
-        _ request: ClientRequest, of caller: AdminCaller, at moment: Moment, _ replica: inout ReplicaMachine
+        _ request: ClientRequest?, in session: SessionID = .none, of caller: AdminCaller, at moment: Moment,
+        _ replica: inout ReplicaMachine
     ) -> ConnectionID {
         let id = replica.connectionOpened(
             peer: caller.address + ":0", peerAddress: caller.address, identities: caller.identities, at: moment)
         var frames = ByteWriter()
         frames.writeConnectFrame(
             ConnectRequest(
-                lastZxidSeen: .zero, timeoutMilliseconds: 10_000, session: .none,
-                password: [UInt8](repeating: 0, count: SessionPassword.byteCount), readOnly: false))
-        frames.writeRequestFrame(xid: 1, request)
+                lastZxidSeen: .zero, timeoutMilliseconds: 10_000, session: session,
+                password: SessionPassword.make(for: session), readOnly: false))
+        if let request { frames.writeRequestFrame(xid: 1, request) }
         frames.writeRequestFrame(xid: 2, .closeSession)
         let bytes = frames.bytes
         replica.received(bytes.span, on: id, at: moment)

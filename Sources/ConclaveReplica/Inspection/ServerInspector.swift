@@ -75,9 +75,20 @@ package struct ServerInspector {
             ofLocal: sessions.makesLocalSessions ? sessions.local.expiry : nil)
     }
 
-    /// At most `limit` sessions, sorted. For display only: which ones they are depends on hashes.
-    package func sessions(limit: Int) -> ArraySlice<SessionID> {
-        Set(server.connections.sessions.prefix(limit)).union(tree.sessions.keys.prefix(limit)).sorted().prefix(limit)
+    /// At most `limit` sessions, in no order. For display only: which ones they are depends on hashes.
+    package func sessions(limit: Int) -> [SessionID] {
+        let global = tree.sessions
+        let local = server.sessions.local.count == 0 ? [] : connectedSessions(limit: limit).filter { global[$0] == nil }
+        return local + global.keys.prefix(limit - local.count)
+    }
+
+    /// The same for those that are connected to this server.
+    package func connectedSessions(limit: Int) -> [SessionID] { Array(server.connections.sessions.prefix(limit)) }
+
+    /// Some of the paths that a session watches at this server, in no order.
+    package func watchedPaths(of session: SessionID, limit: Int) -> [NodePath] {
+        guard let slot = server.connections.slot(of: session) else { return [] }
+        return watches.watchedPaths(of: server.connections[slot].id.rawValue, limit: limit)
     }
 
     /// `nil` if there is no such session.
@@ -86,7 +97,12 @@ package struct ServerInspector {
         guard let timeout = tree.sessions[session] ?? here?.sessionTimeoutMilliseconds else { return nil }
         return SessionReport(
             timeoutMilliseconds: timeout,
-            connection: here.map { ($0.peer, $0.established, $0.statistics.received, $0.credentials.identities) })
+            connection: here.map {
+                (
+                    $0.peer, $0.established, $0.statistics, $0.credentials.identities,
+                    watches.watchCount(of: $0.id.rawValue)
+                )
+            })
     }
 }
 
@@ -129,7 +145,8 @@ package struct ConnectionReport: Sendable {
 package struct SessionReport: Sendable {
     package let timeoutMilliseconds: Int32
     /// `nil` if it is not connected to this server.
-    package let connection: (peer: String, since: WallTime, requests: Int64, identities: [Identity])?
+    package let connection:
+        (peer: String, since: WallTime, statistics: ConnectionStatistics, identities: [Identity], watches: Int)?
 }
 
 /// What drivers and the simulator's judges may read.

@@ -51,6 +51,10 @@ extension ServerDriver: AdminHost {
         ConsoleWrite.begin(request, of: caller, at: moment, &replica)
     }
 
+    func beginClose(_ session: SessionID, of caller: AdminCaller) -> ConnectionID {
+        ConsoleWrite.begin(nil, in: session, of: caller, at: moment, &replica)
+    }
+
     func endWrite(_ id: ConnectionID, abandoning: Bool) -> ZooKeeperError.Code? {
         ConsoleWrite.end(id, abandoning: abandoning, at: moment, &replica)
     }

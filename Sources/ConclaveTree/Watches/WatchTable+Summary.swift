@@ -42,6 +42,17 @@ extension WatchTable {
         }
     }
 
+    /// How many paths a connection watches, in any way.
+    package func watchCount(of watcher: UInt64) -> Int {
+        slotOfWatcher[watcher].map { watchers[Int($0)].places.count } ?? 0
+    }
+
+    /// Some of them. For display only: choice and order depend on hashes.
+    package func watchedPaths(of watcher: UInt64, limit: Int) -> [NodePath] {
+        guard let slot = slotOfWatcher[watcher] else { return [] }
+        return watchers[Int(slot)].places.keys.prefix(limit).map { paths[Int($0)].path }
+    }
+
     /// Connections in ascending order with the paths that they watch, sorted.
     package var pathsByWatcher: [(watcher: UInt64, paths: [NodePath])] {
         var result: [UInt64: [NodePath]] = [:]

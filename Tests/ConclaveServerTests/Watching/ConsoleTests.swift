@@ -58,7 +58,11 @@ import Testing
                 "/console/node?path=/open": [data, hash], "/console/recipes": [data, "hidden"],
                 "/console/recipes?path=/closed/hidden": ["lock-"], "/console/sessions": ["hidden", "lock-0000000001"],
                 "/commands/dump": ["hidden", "lock-0000000001"], "/commands/wchp": ["hidden"],
-                "/commands/wchc": ["hidden"],
+                "/commands/wchc": ["hidden"], "/console/data?path=/closed": ["treasure"],
+                "/console/node?sort=name&scope=subtree": [data, "hidden"],
+                "/console/node?sort=size&path=/hid": ["hidden"],
+                "/console/sessions?sort=id": [data, "hidden"], "/console/sessions?sort=id&find=treas": ["0x"],
+                "/console/sessions?id=\(client.session.session)": ["absent"],
             ]
             for (target, words) in secrets {
                 for proof in [nil, "digest anna:wrong", anna, WatchedServer.superUser] {
@@ -79,7 +83,7 @@ import Testing
             let proofs = [nil, anna, WatchedServer.superUser, "sasl anna:wrong", "sasl nobody:", "sasl anna:secret"]
             for target in [
                 "console/node", "console/sessions", "console/recipes", "commands/dump", "commands/wchc",
-                "console/create?path=/a",
+                "console/data", "console/create?path=/a",
             ] {
                 let statuses = try proofs.map {
                     try admin.ask("/" + target, as: $0, body: target.contains("?") ? [] : nil).status
@@ -109,11 +113,47 @@ import Testing
         }
     }
 
+    @Test("Only the super user sees identities or finds a session by one")
+    func identities() async throws {
+        try await WatchedServer.run { admin in
+            let client = try make([], admin)
+            let found = try [nil, anna, WatchedServer.superUser].map {
+                try admin.ask("/console/sessions?sort=id&find=anna", as: $0).object["matches"] as? Int
+            }
+            #expect(found == [0, 0, 1])
+            let list = try admin.ask("/console/connections").body
+            #expect(list.contains("sid=\(client.session.session)") && !list.contains("anna"))
+        }
+    }
+
+    @Test("Only the super user ends a session, and each try is audited")
+    func endSession() async throws {
+        try await WatchedServer.run("audit.enable=true") { admin in
+            let client = try make([("/held-1", "", .open)], admin)
+            let id = client.session.session
+            let statuses = try [nil, anna, "digest super:guess", WatchedServer.superUser, WatchedServer.superUser].map {
+                try admin.ask("/console/end-session?id=\(id)", as: $0, body: []).status
+            }
+            #expect(statuses == [401, 403, 403, 200, 404])
+            #expect(try client.isClosedWithoutAnswer())
+            #expect(try admin.metrics("global_sessions", "ephemerals_count") == [0, 0])
+            await admin.server.stop()
+            let audit = try String(contentsOfFile: admin.folder + "/audit.log", encoding: .utf8)
+            for (user, result) in [("anna", "failure"), ("super", "success")] {
+                let line =
+                    "session=\(id)\tuser=\(user),127.0.0.1\tip=127.0.0.1\toperation=closeSession\tresult=\(result)"
+                #expect(audit.contains(line))
+            }
+        }
+    }
+
     @Test("The console can be kept from writing, or be off", arguments: [("read", [200, 403]), ("off", [404, 404])])
     func modes(mode: String, statuses: [Int]) async throws {
         try await WatchedServer.run("conclave.console=" + mode) { admin in
             let answers = try [admin.ask("/console/node"), admin.ask("/console/create?path=/a", as: anna, body: [])]
             #expect(answers.map(\.status) == statuses)
+            let ending = try admin.ask("/console/end-session?id=1", as: WatchedServer.superUser, body: [])
+            #expect(ending.status == statuses[1])
         }
     }
 }

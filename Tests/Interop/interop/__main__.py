@@ -17,13 +17,14 @@ from . import harness, jute, releases
 #: Those that are done quickly come first.
 MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
            "slow_disk", "full_disk", "healing",
+           "console_tour", "console_search",
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
-ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide")
+ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",

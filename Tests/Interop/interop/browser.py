@@ -80,6 +80,13 @@ class Browser:
         for name, value in values.items():
             self.value(f"document.querySelector('[name={name}]').value = {json.dumps(value)}")
 
+    def type(self, name, text):
+        """Replaces the text of a field, with the events of a keyboard."""
+        field = f"document.querySelector('[name={name}]')"
+        wait_until(lambda: self.value(f"Boolean({field})"), f"a field named {name}", pause=0.05)
+        self.value(f"{field}.focus(); {field}.select()")
+        self.call("Input.insertText", text=text)
+
     def look(self, width, scheme):
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=700, deviceScaleFactor=1, mobile=False)
         self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])

@@ -52,12 +52,12 @@ def populate(server):
 def judge(browser, name):
     """Nothing has become markup, and nothing is wider than its place."""
     expect(browser.value("!window.hit && !document.images.length && document.scripts.length == 1"), f"{name}: markup")
-    for width, scheme in ((360, "dark"), (360, "light"), (1200, "dark"), (1200, "light")):
+    for width, scheme in ((390, "dark"), (360, "light"), (1200, "dark"), (1200, "light")):
         browser.look(width, scheme)
         if folder := os.environ.get("INTEROP_PICTURES"):
             os.makedirs(folder, exist_ok=True)
             browser.save_picture(os.path.join(folder, f"{name}-{width}-{scheme}.png"))
-        expect(browser.value("[...document.querySelectorAll('html, section')].every(one => one.scrollWidth <= one.clientWidth)"),
+        expect(browser.value("[...document.querySelectorAll('html, section, dialog')].every(one => one.scrollWidth <= one.clientWidth)"),
                f"{name} does not fit into {width} pixels")
 
 
@@ -131,13 +131,13 @@ def check_views():
         visit_recipes(browser)
         visit_tree(browser, client)
         browser.click("Sessions")
-        browser.sees("/locks/orders/_c_")
+        browser.sees("/locks/orders/…")
         expect("anna" not in browser.text, "a stranger sees identities")
         sign_in(browser, *SUPER_PASSWORD.split(":"))
         browser.sees("digest:" + SHOWN + CONTROLS_SHOWN)
         judge(browser, "sessions")
         browser.click(f"0x{client.session:x}")
-        browser.sees("Session\n", "digest:anna")
+        browser.sees("Session 0x", "digest:anna")
 
         ensemble.start(first)
         ensemble.pause(first)

@@ -1,0 +1,55 @@
+import ConclaveCore
+import ConclaveTree
+
+/// All that a caller may know about a session. Search and order use nothing else, so they disclose nothing else.
+struct SessionRow {
+    enum Order: String, CaseIterable { case id, server, client, idle, watches, nodes }
+
+    /// Of a node's data, which names the holder of a lock.
+    private static let previewBytes = 80
+
+    let id: SessionID
+    let timeoutMilliseconds: Int64?
+    let server: ServerID?
+    let isHere: Bool
+    let contact: SessionContact?
+    let identities: [String]?
+    /// Sorted by path; at most one more than ``AuthorizedTreeView/rowLimit``.
+    let nodes: [(path: NodePath, node: NodeIndex)]
+
+    func matches(_ pattern: TextPattern, _ view: AuthorizedTreeView) -> Bool {
+        let texts = [id.description, contact?.peer ?? ""] + (identities ?? [])
+        return texts.contains { pattern.occurs(in: Array($0.utf8.prefix(HTTPLimits.path.value))[...]) }
+            || nodes.contains { pattern.occurs(in: $0.path.utf8[...]) || pattern.occurs(in: data($0.node, view)[...]) }
+    }
+
+    func key(_ order: Order) -> SortKey {
+        let number: Int64? =
+            switch order {
+            case .id, .client: 0
+            case .server: server?.rawValue
+            case .idle: contact?.idleMilliseconds
+            case .watches: contact?.watches
+            case .nodes: Int64(nodes.count)
+            }
+        let text = order == .client ? contact?.peer ?? "" : ""
+        return SortKey(number: number ?? -1, text: Array(text.utf8)[...], id: id.rawValue)
+    }
+
+    func object(nodeLimit: Int, _ view: AuthorizedTreeView) -> JSONObject {
+        let shown = nodes.prefix(nodeLimit)
+        let previews: [JSONObject] = shown.map {
+            ["data": Base64.encode(data($0.node, view)), "size": view.tree.dataLength(of: $0.node)]
+        }
+        return [
+            "id": id.description, "timeout": timeoutMilliseconds, "server": server.map { "\($0)" }, "isHere": isHere,
+            "peer": contact?.peer, "since": contact?.since, "requests": contact?.requests,
+            "idle": contact?.idleMilliseconds, "watches": contact?.watches, "identities": identities,
+            "nodes": shown.map { $0.path.text }, "previews": previews, "hasMore": nodes.count > nodeLimit,
+        ]
+    }
+
+    private func data(_ node: NodeIndex, _ view: AuthorizedTreeView) -> [UInt8] {
+        view.data(of: node, limitBytes: Self.previewBytes) ?? []
+    }
+}

@@ -1,4 +1,5 @@
 import BenchmarkKit
+import ConclaveCore
 import ConclaveSystem
 
 /// Raw requests: every workload of the catalogue.

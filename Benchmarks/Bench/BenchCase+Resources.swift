@@ -1,4 +1,5 @@
 import BenchmarkKit
+import ConclaveCore
 import Foundation
 
 /// What things cost the server's memory, and what sessions cost that do nothing. One fresh server each, so that the memory of

@@ -1,4 +1,5 @@
 import BenchmarkKit
+import ConclaveCore
 import Foundation
 
 /// What a write leaves on the disk.

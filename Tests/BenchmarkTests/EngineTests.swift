@@ -90,8 +90,8 @@ struct EngineTests {
         var workload = PingWorkload(connections: 1)
         let measurement = try engine(server.address, milliseconds: 200, rate: 1_000).run(&workload)
         #expect(measurement.histogram.count == 200)
-        #expect(measurement.histogram.percentile(0.5) >= 99_000_000)
-        #expect(measurement.histogram.percentile(0.9) >= 178_000_000)
+        #expect(measurement.histogram.percentile(0.5) ?? 0 >= 99_000_000)
+        #expect(measurement.histogram.percentile(0.9) ?? 0 >= 178_000_000)
         #expect(measurement.histogram.maximum >= 199_000_000)
     }
 

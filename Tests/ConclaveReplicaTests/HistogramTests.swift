@@ -8,11 +8,11 @@ import Testing
         microseconds.reduce(into: start) { $0.record(from: .start, to: Instant(nanoseconds: $1 * 1_000)) }
     }
 
-    @Test("A percentile is right to within a sixteenth, at every size")
+    @Test("A percentile is too high by a 32nd at most, at every size")
     func precision() throws {
         for value in Array(1...300) + (8..<40).flatMap({ (power: Int64) -> [Int64] in [1 << power - 1, 1 << power] }) {
             let median = try #require(histogram([1, value, Histogram.longest]).percentile(0.5))
-            #expect(abs(median - value) <= value / 16, "\(value)")
+            #expect((0...value / 32).contains(median - value), "\(value)")
         }
     }
 
@@ -23,7 +23,7 @@ import Testing
         #expect(earlier.percentile(0.5, since: earlier) == nil)
         let later = histogram([0, 5, 7], after: earlier)
         #expect([0.3, 0.5, 1].map { later.percentile($0, since: earlier) } == [0, 5, 7])
-        #expect([later.count, later.sum, later.minimum, later.maximum] == [103, 21, 0, 9])
+        #expect([Int64(later.count), later.sum, later.minimum, later.maximum] == [103, 21, 0, 9])
     }
 
     @Test("The time in a transaction may be anything")
@@ -32,6 +32,6 @@ import Testing
         for start in [Int64.min, .min + 9, .max, 6] {
             times.record(fromMilliseconds: start, to: WallTime(milliseconds: 5))
         }
-        #expect([times.count, times.minimum, times.maximum] == [4, 0, Histogram.longest])
+        #expect([Int64(times.count), times.minimum, times.maximum] == [4, 0, Histogram.longest])
     }
 }

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// What a run found.
 package struct Measurement: Sendable {
     /// Only of operations that succeeded.
@@ -20,14 +22,15 @@ package struct Measurement: Sendable {
         let count = Double(max(histogram.count, 1))
         var values: [String: Double] = [
             "operations": Double(histogram.count), "seconds": seconds, "per_second": perSecond,
-            "p50_us": Double(histogram.percentile(0.5)) / 1000, "p99_us": Double(histogram.percentile(0.99)) / 1000,
-            "p999_us": Double(histogram.percentile(0.999)) / 1000, "max_us": Double(histogram.maximum) / 1000,
-            "p90_us": Double(histogram.percentile(0.9)) / 1000,
-            "p9999_us": Double(histogram.percentile(0.9999)) / 1000, "mean_us": histogram.mean / 1000,
+            "p50_us": Double(histogram.percentile(0.5) ?? 0) / 1000,
+            "p99_us": Double(histogram.percentile(0.99) ?? 0) / 1000,
+            "p999_us": Double(histogram.percentile(0.999) ?? 0) / 1000, "max_us": Double(histogram.maximum) / 1000,
+            "p90_us": Double(histogram.percentile(0.9) ?? 0) / 1000,
+            "p9999_us": Double(histogram.percentile(0.9999) ?? 0) / 1000, "mean_us": histogram.mean / 1000,
             "generator_cpu_us": generatorProcessorSeconds * 1e6 / count, "failed": Double(failures.count),
         ]
         if let serverProcessorSeconds { values["server_cpu_us"] = serverProcessorSeconds * 1e6 / count }
-        if let lateness { values["late_p99_us"] = Double(lateness.percentile(0.99)) / 1000 }
+        if let lateness { values["late_p99_us"] = Double(lateness.percentile(0.99) ?? 0) / 1000 }
         if let residentBytes { values["resident_mb"] = Double(residentBytes) / 1e6 }
         if let storageBytes { values["storage_bytes"] = Double(storageBytes) / count }
         return values

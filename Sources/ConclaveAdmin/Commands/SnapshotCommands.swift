@@ -66,7 +66,7 @@ final class SnapshotCommands {
 
     private func writeSnapshot(_ transfer: Transfer, sends: Bool) {
         // One that is under way may lack writes that the caller knows of, so the count is taken after it.
-        var before: Int64?
+        var before: Int?
         context.repeating(everyMilliseconds: 5) { [self] in
             let written = context.host.storageStatistics.snapshots.count
             if let before, written > before {

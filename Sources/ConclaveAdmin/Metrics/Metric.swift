@@ -28,11 +28,11 @@ struct Metric {
         case .gauge(let number), .counter(let number): return [(name, number)]
         case .durations(let all, let earlier):
             let whole = { (microseconds: Int64) in (microseconds &+ 500) / 1_000 }
-            var numbers = [whole(all.minimum), whole(all.maximum), all.count, whole(all.sum)]
+            var numbers = [whole(all.minimum), whole(all.maximum), Int64(all.count), whole(all.sum)]
             if let earlier {
                 numbers += [0.5, 0.95, 0.99, 0.999].map { whole(all.percentile($0, since: earlier) ?? 0) }
             }
-            return entries(Double(all.sum) / 1_000 / Double(max(1, all.count)), numbers)
+            return entries(all.mean / 1_000, numbers)
         }
     }
 

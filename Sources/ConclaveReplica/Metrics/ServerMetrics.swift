@@ -18,7 +18,7 @@ package struct ServerMetrics: Sendable {
     package private(set) var observerSyncs = Histogram()
 
     package internal(set) var digestMismatches: Int64 = 0
-    package private(set) var applied: Int64 = 0
+    package private(set) var applied = 0
     package internal(set) var proposals = 0
     package internal(set) var revalidations = 0
     package private(set) var searches = 0
@@ -76,5 +76,22 @@ package struct ServerMetrics: Sendable {
 
     mutating func synchronised(_ link: LinkID) {
         if !snapshotTakers.contains(link) { sentDifferences += 1 }
+    }
+}
+
+/// A server's histograms count microseconds.
+extension Histogram {
+    @inline(__always)
+    package mutating func record(from start: Instant, to end: Instant) {
+        record(end > start ? (end.nanoseconds &- start.nanoseconds) / 1_000 : 0)
+    }
+
+    /// By the times of day of two machines, which may say anything.
+    mutating func record(fromMilliseconds start: Int64, to end: WallTime) {
+        record(milliseconds: end.milliseconds &- start)
+    }
+
+    package mutating func record(milliseconds: Int64) {
+        record(milliseconds > 0 ? min(milliseconds, Self.longest) &* 1_000 : 0)
     }
 }

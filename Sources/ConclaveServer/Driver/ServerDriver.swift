@@ -173,7 +173,7 @@ final class ServerDriver {
     private func record(_ report: StorageReport, _ milliseconds: Int64) {
         switch report {
         case .appended:
-            storageStatistics.syncs.record(milliseconds)
+            storageStatistics.syncs.record(milliseconds: milliseconds)
             guard milliseconds > configuration.slowSyncMilliseconds else { return }
             storageStatistics.slowSyncs += 1
             note(
@@ -181,7 +181,7 @@ final class ServerDriver {
                 duration: .milliseconds(milliseconds))
         case .snapshot(.finished, _):
             let milliseconds = loop.now.milliseconds(since: snapshotStart)
-            storageStatistics.snapshots.record(milliseconds)
+            storageStatistics.snapshots.record(milliseconds: milliseconds)
             note(
                 .info, "snapshot written in \(milliseconds) ms", .snapshotWritten,
                 duration: .milliseconds(milliseconds))

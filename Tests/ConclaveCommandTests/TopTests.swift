@@ -36,8 +36,8 @@ import Testing
             a:1 leads epoch 2, 2 of 3 serving
 
             server  role         zxid         behind  req/s  txn/s  avg ms
-            a:1     leader       0x200000010       0     50      8     1.3
-            b:1     follower     0x20000000a       6      -      5     1.3
+            a:1     leader       0x200000010       0     49      8    1.25
+            b:1     follower     0x20000000a       6      -      5    1.25
             c:1     unreachable  -                 -      -      -       -
 
             c:1: refused
@@ -45,6 +45,24 @@ import Testing
             0 s ago  c:1: follower → unreachable
             """
         #expect(board.lines(width: 62, style: .plain).joined(separator: "\n") == expected)
+    }
+
+    @Test("An idle server shows none of top's own probes, and 100 columns keep the times of writes and syncs")
+    func idle() {
+        var board = TopBoard(servers: ["127.0.0.1:21810"])
+        for look in 0..<2 {
+            let status = """
+                Latency min/avg/max: 0/0.4/9\nReceived: \(1 + 2 * look)\nConnections: 1\nOutstanding: 0
+                Zxid: 0x100000000\nMode: follower\nNode count: 5
+                """
+            board.take(
+                statuses: [.text(status)],
+                metrics: [.text("zk_p99_updatelatency\t3\nzk_avg_fsynctime\t0.18\nzk_watch_count\t0\n")],
+                at: Moment(Instant(milliseconds: Int64(look) * 1_000), WallTime(milliseconds: 0)))
+        }
+        #expect(board.json.text.contains("\"requestsPerSecond\":0,") && board.json.text.contains("\"connections\":0,"))
+        let lines = board.lines(width: 100, style: .plain)
+        #expect(lines[2].hasSuffix("write p99  sync ms") && lines[2].count <= 100 && lines[3].hasSuffix("3     0.18"))
     }
 
     @Test("A server's nonsense reaches neither the terminal nor the arithmetic", arguments: ["nan", "1e300", "-1"])

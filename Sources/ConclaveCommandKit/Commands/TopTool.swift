@@ -23,7 +23,7 @@ package enum TopTool: ToolCommand {
             session and no quorum. Ctrl-C ends it.
 
             Rates need two looks. Watches, times of syncs, percentiles and recipes need mntr in \
-            4lw.commands.whitelist. A narrow terminal leaves out the columns on the right.
+            4lw.commands.whitelist. A narrow terminal leaves out the least useful columns.
             """,
         options: [
             interval, count, timeout, json, ConnectionOptions.server, ConnectionOptions.tlsAuthorities,
@@ -45,9 +45,8 @@ package enum TopTool: ToolCommand {
         for look in 0..<looks {
             if look > 0 { try await Task.sleep(for: pause) }
             let moment = SystemClock.moment()
-            async let statuses = ask("srvr", hosts, tls, loop, patience)
-            let metrics = await ask("mntr", hosts, tls, loop, patience)
-            board.take(statuses: await statuses, metrics: metrics, at: moment)
+            let answers = await ask(hosts, tls, loop, patience)
+            board.take(statuses: answers.map(\.status), metrics: answers.map(\.metrics), at: moment)
             if arguments.has(json) {
                 context.console.line(board.json.text)
             } else {
@@ -67,23 +66,32 @@ package enum TopTool: ToolCommand {
         console.draw((isFirst ? "\u{1B}[2J" : "") + "\u{1B}[H\u{1B}[?7l" + picture + "\u{1B}[?7h\u{1B}[J")
     }
 
-    /// Asks all at once.
-    private static func ask(
-        _ word: String, _ hosts: [HostAddress], _ tls: TLSSource?, _ loop: EventLoop, _ patience: Int64
-    ) async -> [WordProbe.Answer] {
+    private typealias Answers = (status: WordProbe.Answer, metrics: WordProbe.Answer)
+
+    /// Asks all servers at once, and each one word after the other: so the board knows what part of the counts is its own.
+    private static func ask(_ hosts: [HostAddress], _ tls: TLSSource?, _ loop: EventLoop, _ patience: Int64) async
+        -> [Answers]
+    {
         let awaited = hosts.map { address in
-            let answer = OneShot<WordProbe.Answer>()
+            let answers = OneShot<Answers>()
             loop.submit {
-                WordProbe.ask(
-                    word, host: address.host, port: address.port, tls: tls, on: loop, timeoutMilliseconds: patience
-                ) {
-                    answer.fire($0)
+                func ask(_ word: String, then done: @escaping (WordProbe.Answer) -> Void) {
+                    WordProbe.ask(
+                        word, host: address.host, port: address.port, tls: tls, on: loop, timeoutMilliseconds: patience
+                    ) { done($0) }
+                }
+                ask("srvr") { status in
+                    if case .text = status {
+                        ask("mntr") { answers.fire((status, $0)) }
+                    } else {
+                        answers.fire((status, status))
+                    }
                 }
             }
-            return answer
+            return answers
         }
-        var answers: [WordProbe.Answer] = []
-        for answer in awaited { answers.append(await answer.outcome()) }
-        return answers
+        var all: [Answers] = []
+        for answers in awaited { all.append(await answers.outcome()) }
+        return all
     }
 }

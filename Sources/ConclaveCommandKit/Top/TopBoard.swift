@@ -16,6 +16,12 @@ package struct TopBoard {
     private typealias Figure = (title: String, key: String, places: Int, value: Double?)
 
     private static let changeLimit = 8
+    /// A server counts the four-letter words of each look as requests.
+    private static let wordsPerLook = 2
+    /// In the order in which they leave a narrow terminal, after those without any value.
+    private static let dispensable = [
+        "max ms", "watches", "nodes", "avg ms", "conns", "queued", "sync ms", "write p99",
+    ]
 
     private let servers: [String]
     private var rows: [Row] = []
@@ -38,7 +44,7 @@ package struct TopBoard {
             if old.mode != new.mode { changes.append((next.now, "\(servers[index]): \(old.mode) → \(new.mode)")) }
             // A restart and srst set the count back.
             if let before = old.received, let now = new.received, now >= before {
-                fresh[index].requestRate = Double(now - before) / seconds
+                fresh[index].requestRate = Double(max(0, now - before - Self.wordsPerLook)) / seconds
             }
             fresh[index].writeRate = old.lag(behind: new.zxid).map { Double($0) / seconds }
         }
@@ -85,19 +91,19 @@ package struct TopBoard {
         return style.yellow("the leader is not among these servers, \(serving)")
     }
 
-    /// The most telling first.
     private func figures(_ row: Row) -> [Figure] {
         let status = row.status
         let number = { (count: Int?) in count.map { Double($0) } }
         let all: [Figure] = [
             ("behind", "behind", 0, number(status.lag(behind: leader?.status.zxid))),
             ("req/s", "requestsPerSecond", 0, row.requestRate), ("txn/s", "transactionsPerSecond", 0, row.writeRate),
-            ("avg ms", "averageLatency", 1, status.averageMilliseconds),
-            ("conns", "connections", 0, number(status.connections)),
+            ("avg ms", "averageLatency", 2, status.averageMilliseconds),
+            // Without the one that has asked.
+            ("conns", "connections", 0, number(status.connections.map { max(0, $0 - 1) })),
             ("queued", "outstanding", 0, number(status.outstanding)), ("nodes", "nodes", 0, number(status.nodes)),
             ("watches", "watches", 0, row.metrics["watch_count"]),
             ("write p99", "writeLatencyP99", 0, row.metrics["p99_updatelatency"]),
-            ("sync ms", "averageSync", 1, row.metrics["avg_fsynctime"]),
+            ("sync ms", "averageSync", 2, row.metrics["avg_fsynctime"]),
             ("max ms", "maximumLatency", 0, status.longestMilliseconds),
         ]
         // Whatever a server says, it has to fit into an integer.
@@ -116,17 +122,24 @@ package struct TopBoard {
             let values = all.map { $0[index].value.map { DurationText.fixed($0, places: figure.places) } ?? "-" }
             let column = [figure.title] + values
             let widest = column.map(\.count).max() ?? 0
-            let wider = zip(cells, column).map { $0 + [String(repeating: " ", count: widest - $1.count) + $1] }
-            guard TextWidth.columns(Columns.table(wider)[0]) <= width else { break }
-            cells = wider
+            cells = zip(cells, column).map { $0 + [String(repeating: " ", count: widest - $1.count) + $1] }
+        }
+        var titles = (all.first ?? []).map(\.title)
+        let empty = Self.dispensable.filter { title in !all.joined().contains { $0.title == title && $0.value != nil } }
+        for title in empty + Self.dispensable + titles.reversed() {
+            guard TextWidth.columns(Columns.table(cells)[0]) > width else { break }
+            guard let index = titles.firstIndex(of: title) else { continue }
+            for row in cells.indices { cells[row].remove(at: cells[row].count - titles.count + index) }
+            titles.remove(at: index)
         }
         cells[0] = cells[0].map(style.dim)
         return Columns.table(cells)
     }
 
-    /// As one of Conclave's servers sees them.
+    /// As one of Conclave's servers sees them. The tree of one without a quorum may be old.
     private func recipes(_ style: Style) -> [String] {
-        guard let metrics = rows.map(\.metrics).first(where: { $0["conclave_locks"] != nil }) else { return [] }
+        let current = rows.filter(\.status.mode.hasQuorum).map(\.metrics)
+        guard let metrics = current.first(where: { $0["conclave_locks"] != nil }) else { return [] }
         let used = RecipeKind.contended.map(\.rawValue).compactMap { kind -> [String]? in
             let counts = ["s", "_holders", "_waiters", "_longest_wait_seconds"].map {
                 Int(metrics["conclave_\(kind)\($0)"] ?? 0)

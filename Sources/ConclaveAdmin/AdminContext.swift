@@ -10,7 +10,7 @@ final class AdminContext {
     let loop: EventLoop
     let configuration: AdminConfiguration
     let started = SystemClock.moment()
-    private var isClosed = false
+    private(set) var isClosed = false
 
     init(_ host: any AdminHost, _ loop: EventLoop, _ configuration: AdminConfiguration) {
         self.host = host

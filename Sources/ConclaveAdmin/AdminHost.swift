@@ -45,10 +45,12 @@ package enum AdminEvent {
 package struct StorageStatistics: Sendable {
     package var syncs = Histogram()
     package var snapshots = Histogram()
-    /// Transactions replayed at the start.
+    /// Transactions replayed at the start. Apache's metric has the form of a duration, so each counts as a millisecond.
     package var replayed = Histogram()
-    /// Milliseconds that reading the data took at the start.
+    /// How long reading the data took at the start.
     package var loads = Histogram()
+    /// Found while the log was replayed at the start.
+    package var digestMismatches = 0
     /// Syncs that were worth a warning.
     package var slowSyncs = 0
 

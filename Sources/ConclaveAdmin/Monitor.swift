@@ -25,7 +25,7 @@ package final class Monitor {
         if let exporter {
             try open(exporter) { [metrics] request, connection throws(HTTPError) in
                 guard request.path == "/metrics" else { throw HTTPError(404, "this port has only /metrics") }
-                connection.respond(try metrics.exposition(request))
+                try metrics.expose(request, connection)
             }
             announce("metrics", exporter, "/metrics")
         }
@@ -36,7 +36,7 @@ package final class Monitor {
         let (commands, console) = (CommandHandler(context, worker, metrics), ConsoleHandler(context, metrics, ensemble))
         try open(admin) { [metrics] request, connection throws(HTTPError) in
             if request.isForConsole { return try console.handle(request, connection) }
-            if request.path == "/metrics" { return connection.respond(try metrics.exposition(request)) }
+            if request.path == "/metrics" { return try metrics.expose(request, connection) }
             try commands.handle(request, connection)
         }
         announce("admin commands", admin, context.configuration.http.commandPath)
@@ -62,7 +62,9 @@ package final class Monitor {
     /// Keeps changes of the server's role for the console.
     package func heard(_ event: ServerEvent) { ensemble.heard(event) }
 
-    package func answer(word: String) -> String { WordCommands.answer(word, context, metrics) }
+    package func answer(word: String, then send: @escaping (String) -> Void) {
+        WordCommands.answer(word, context, metrics, then: send)
+    }
 
     private func open(_ listener: HTTPListener, _ handler: @escaping HTTPPort.Handler) throws(SystemError) {
         let configuration = context.configuration

@@ -65,6 +65,7 @@ struct Member: Sendable {
     mutating func serve(as role: ServingRole, in epoch: Int64?, leaderConfirmsSessions: Bool = false) {
         if let epoch {
             candidacy.served()
+            server.metrics.beganServing(as: role, now: now)
             elector.updateVote(peerEpoch: epoch, now: now)
         }
         server.startServing(

@@ -57,6 +57,8 @@ package enum ServiceEvent: Sendable {
     case refused(AccessRefusal)
     /// So many have found no place.
     case connectionsRejected(Int)
+    /// A client has connected without TLS.
+    case openedPlain(isLocal: Bool)
     case resetServerStatistics, resetConnectionStatistics
 }
 

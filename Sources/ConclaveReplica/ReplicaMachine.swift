@@ -395,6 +395,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func endRole(for next: ReplicaRole) {
         let isStopping = member.storage.isStopping
         member.noteCommitted(onDisk: isStopping)
+        member.server.metrics.stoppedServing(now: member.now)
         role.asLeader { $0.hub.end(&member) }
         role.asLearner { $0.end(&member) }
         let learner = exchange(&role, with: next).learning?.value.machine

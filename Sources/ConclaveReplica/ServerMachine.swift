@@ -21,7 +21,7 @@ package struct ServerMachine: Sendable {
     private var authenticator: Authenticator
     private var filter: RequestFilter
     private var reader: ReadProcessor
-    private var forwarder = RequestForwarder()
+    private(set) var forwarder = RequestForwarder()
     var metrics = ServerMetrics()
 
     /// What was applied when the server last began to serve clients, and when it last stopped.
@@ -95,6 +95,7 @@ package struct ServerMachine: Sendable {
         case .admitted(let identities, let port): authenticator.admitted(identities, at: port)
         case .refused(let refusal): authenticator.refused(refusal, &connections)
         case .connectionsRejected(let count): connections.statistics.rejectedConnections += count
+        case .openedPlain(let isLocal): connections.statistics.openedPlain(isLocal: isLocal)
         case .resetServerStatistics: connections.statistics.reset()
         case .resetConnectionStatistics: connections.resetConnectionStatistics()
         }

@@ -26,6 +26,13 @@ import Testing
         #expect([Int64(later.count), later.sum, later.minimum, later.maximum] == [103, 21, 0, 9])
     }
 
+    @Test("Latencies below a millisecond count in the average")
+    func shortLatencies() {
+        var latency = LatencyStatistics()
+        for microseconds: Int64 in [200, 800] { latency.record(microseconds) }
+        #expect(latency.minimum == 0 && latency.average == 0.5 && latency.maximum == 1)
+    }
+
     @Test("The time in a transaction may be anything")
     func oddClocks() {
         var times = Histogram()

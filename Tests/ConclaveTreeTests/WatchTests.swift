@@ -165,6 +165,25 @@ import Testing
         #expect(none.isEmpty)
     }
 
+    @Test("The count of entries follows every way in which modes come and go", arguments: UInt8(1)...15, UInt8(1)...15)
+    func entries(first: UInt8, second: UInt8) {
+        let (path, other): (NodePath, _) = ("/a", WatchModes(rawValue: second))
+        var output = WatchNotifications()
+        for change in 0..<5 {
+            var table = WatchTable()
+            _ = table.add(path, WatchModes(rawValue: first), for: 1)
+            switch change {
+            case 0: _ = table.add(path, other, for: 1)
+            case 1: _ = table.remove(path, other, for: 1)
+            case 2: table.trigger(.dataChanged(path, acl: nil), into: &output)
+            case 3: table.trigger(.deleted(path, acl: nil, parentACL: nil), into: &output)
+            default: table.removeAll(of: 1)
+            }
+            let tables: [WatchModes] = [[.data, .persistent, .recursive], [.child, .persistent]]
+            #expect(table.entryCount == tables.count { table.contains(path, $0, for: 1) })
+        }
+    }
+
     @Test("Summaries are sorted and look at the data table")
     func summaries() {
         var table = WatchTable()

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// Settings, clocks and sizes of files, for answers that may be made off the loop.
+/// Settings and clocks, for answers that may be made off the loop.
 struct AdminFacts {
     let configuration: AdminConfiguration
     /// `nil` for a standalone server.
@@ -10,26 +10,11 @@ struct AdminFacts {
     let now = SystemClock.now()
     let wall = SystemClock.wallTime()
 
-    /// Bytes of the snapshots and of the logs. Both ask the disk.
-    var snapshotBytes: Int64 { directorySize(configuration.snapshotFolder) }
-    var logBytes: Int64 { directorySize(configuration.logFolder) }
-
     /// When a moment of the machine's clock is or was, as Java prints it.
     func date(of moment: Instant) -> String {
         let second = (wall.milliseconds + moment.milliseconds(since: now)).dividedDown(by: 1_000)
         let day = CalendarDay(second: second)
         return day.javaText(secondOfDay: Int(second - day.number * CalendarDay.seconds), zone: "UTC")
-    }
-
-    /// The bytes of the files in a folder; what cannot be read counts as nothing.
-    private func directorySize(_ directory: String) -> Int64 {
-        var disk = FileDisk()
-        guard let names = try? disk.list(directory) else { return 0 }
-        return names.reduce(0) { sum, name in
-            guard let file = try? disk.open(directory + "/" + name) else { return sum }
-            defer { disk.close(file) }
-            return sum + ((try? disk.size(of: file)) ?? 0)
-        }
     }
 
     /// The keys of the reference's `envi`; what is about Java there tells of Swift here.

@@ -65,7 +65,7 @@ struct CommandHandler {
         switch command {
         case .ruok, .resetObservers: answer([:])
         case .isReadOnly: answer(["read_only": context.server.role == .readOnly])
-        case .monitor: answer(metrics.all(version: ServerVersion.forHTTP).object)
+        case .monitor: metrics.refresh { answer(metrics.all(version: ServerVersion.forHTTP).object) }
         case .configuration: answer(configuration())
         case .leader: answer(try leader())
         case .zabstate: answer(zabState())
@@ -84,10 +84,13 @@ struct CommandHandler {
         case .systemProperties: aside { JSONObject(AdminFacts.environment().sorted { $0.key < $1.key }) }
         // Not the file itself, which may hold passwords.
         case .initialConfiguration:
-            aside { [facts = context.facts] in ["initial_configuration": WordCommands.configuration(facts)] }
+            aside { [facts = context.facts] in
+                ["initial_configuration": WordCommands.configuration(facts, .measure(facts.configuration))]
+            }
         case .dirs:
             aside { [facts = context.facts] in
-                ["datadir_size": facts.snapshotBytes, "logdir_size": facts.logBytes]
+                let disk = DiskUsage.measure(facts.configuration)
+                return ["datadir_size": disk.data.bytes, "logdir_size": disk.log.bytes]
             }
         case .lastSnapshot:
             aside { [folder = context.configuration.snapshotFolder] in try SnapshotDownload(newestIn: folder).summary }
@@ -163,8 +166,9 @@ struct CommandHandler {
             "avg_latency": counts.latency.average, "max_latency": counts.latency.maximum,
             "last_processed_zxid": server.tree.lastProcessed.rawValue,
             "num_alive_client_connections": counts.connections, "uptime": context.uptimeMilliseconds,
-            "auth_failed_count": counts.authenticationFailures, "non_mtlsremote_conn_count": 0,
-            "non_mtlslocal_conn_count": 0,
+            "auth_failed_count": counts.authenticationFailures,
+            "non_mtlsremote_conn_count": counts.plainConnections.remote,
+            "non_mtlslocal_conn_count": counts.plainConnections.local,
         ]
         var tail: JSONObject = ["client_response": responses]
         if server.role == .leader, let proposed = facts.ensemble?.proposalSizes {
@@ -172,7 +176,8 @@ struct CommandHandler {
         }
         tail.add(["node_count": server.reportedNodeCount, "history": server.history])
         return { [tail] in
-            let files: JSONObject = ["data_dir_size": facts.snapshotBytes, "log_dir_size": facts.logBytes]
+            let disk = DiskUsage.measure(facts.configuration)
+            let files: JSONObject = ["data_dir_size": disk.data.bytes, "log_dir_size": disk.log.bytes]
             return head.adding(["server_stats": inner.adding(files)]).adding(tail)
         }
     }

@@ -15,14 +15,21 @@ package enum WordCommands {
         "srst",
     ]
 
-    /// Carries out a word.
-    static func answer(_ word: String, _ context: AdminContext, _ metrics: MetricsCollector) -> String {
+    /// Carries out a word. One that needs the disk is answered in a later turn, unless the server ends first.
+    static func answer(
+        _ word: String, _ context: AdminContext, _ metrics: MetricsCollector, then send: @escaping (String) -> Void
+    ) {
         guard context.configuration.words.contains(word) else {
-            return "\(word) is not executed because it is not in the whitelist.\n"
+            return send("\(word) is not executed because it is not in the whitelist.\n")
         }
+        let finish = { send(text(of: word, context, metrics)) }
+        if ["mntr", "conf", "dirs"].contains(word) { metrics.refresh(then: finish) } else { finish() }
+    }
+
+    private static func text(of word: String, _ context: AdminContext, _ metrics: MetricsCollector) -> String {
         // Computed, so that no view is held while statistics are reset.
         var server: ServerInspector { context.server }
-        let (role, facts) = (server.role, context.facts)
+        let (role, facts, disk) = (server.role, context.facts, metrics.disk.last ?? DiskUsage())
         if role == .none, !["ruok", "isro", "conf", "envi"].contains(word) {
             return "This ZooKeeper instance is not currently serving requests\n"
         }
@@ -38,10 +45,10 @@ package enum WordCommands {
         case "srst":
             context.host.resetServerStatistics()
             return "Server stats reset.\n"
-        case "conf": return configuration(facts)
+        case "conf": return configuration(facts, disk)
         case "envi":
             return "Environment:\n" + AdminFacts.environment().map { "\($0.key)=\($0.value)\n" }.joined()
-        case "dirs": return "datadir_size: \(facts.snapshotBytes)\nlogdir_size: \(facts.logBytes)\n"
+        case "dirs": return "datadir_size: \(disk.data.bytes)\nlogdir_size: \(disk.log.bytes)\n"
         case "wchs":
             let summary = server.watches.summary
             return "\(summary.watchers) connections watching \(summary.paths) paths\nTotal watches:\(summary.watches)\n"
@@ -104,13 +111,13 @@ package enum WordCommands {
 
     // MARK: Configuration and watches
 
-    static func configuration(_ facts: AdminFacts) -> String {
+    static func configuration(_ facts: AdminFacts, _ disk: DiskUsage) -> String {
         let configuration = facts.configuration
         let timeouts = configuration.sessionTimeoutMilliseconds
         let lines: [(String, String)] = [
             ("clientPort", "\(configuration.port ?? -1)"), ("secureClientPort", "\(configuration.securePort ?? -1)"),
-            ("dataDir", configuration.snapshotFolder), ("dataDirSize", "\(facts.snapshotBytes)"),
-            ("dataLogDir", configuration.logFolder), ("dataLogSize", "\(facts.logBytes)"),
+            ("dataDir", configuration.snapshotFolder), ("dataDirSize", "\(disk.data.bytes)"),
+            ("dataLogDir", configuration.logFolder), ("dataLogSize", "\(disk.log.bytes)"),
             ("tickTime", "\(configuration.tickTimeMilliseconds)"),
             ("maxClientCnxns", "\(configuration.maximumConnectionsPerAddress)"),
             ("minSessionTimeout", "\(timeouts.lowerBound)"), ("maxSessionTimeout", "\(timeouts.upperBound)"),

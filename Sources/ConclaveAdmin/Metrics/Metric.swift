@@ -7,29 +7,43 @@ struct Metric {
         case text(String)
         case gauge(any JSONValue)
         case counter(any JSONValue)
-        /// With percentiles of what has happened since an earlier copy, if one is given.
-        case durations(Histogram, since: Histogram?)
+        /// With percentiles of what has happened since an earlier copy, if one is given. `mntr` lacks those of a brief one.
+        case durations(Histogram, since: Histogram?, isBrief: Bool = false)
     }
 
     let name: String
     let value: Value
-    /// For Prometheus, if the name is another one there.
-    var family: (name: String, labels: String)?
+    /// One line, without a backslash.
+    let help: String
+    private var labels = ""
+    /// Its name in `mntr` and `monitor`, which have no labels; `nil` if it is left out there.
+    private var key: String?
 
-    init(_ name: String, _ value: Value) {
+    init(_ name: String, _ value: Value, _ help: String) {
         self.name = name
         self.value = value
+        self.help = help
+        key = name
+    }
+
+    /// One gauge of several with this name, which must follow each other.
+    /// - Parameter text: never a user's, so it needs no escapes.
+    func labelled(_ label: String, _ text: String, key: String? = nil) -> Metric {
+        var metric = self
+        (metric.labels, metric.key) = ("{\(label)=\"\(text)\"}", key)
+        return metric
     }
 
     /// For `mntr` and `monitor`. Only averages have decimals: Telegraf stores other numbers as integers.
     var entries: [(key: String, value: any JSONValue)] {
+        guard let key else { return [] }
         switch value {
-        case .text(let text): return [(name, text)]
-        case .gauge(let number), .counter(let number): return [(name, number)]
-        case .durations(let all, let earlier):
+        case .text(let text): return [(key, text)]
+        case .gauge(let number), .counter(let number): return [(key, number)]
+        case .durations(let all, let earlier, let isBrief):
             let whole = { (microseconds: Int64) in (microseconds &+ 500) / 1_000 }
             var numbers = [whole(all.minimum), whole(all.maximum), Int64(all.count), whole(all.sum)]
-            if let earlier {
+            if let earlier, !isBrief {
                 numbers += [0.5, 0.95, 0.99, 0.999].map { whole(all.percentile($0, since: earlier) ?? 0) }
             }
             return entries(all.mean / 1_000, numbers)
@@ -48,9 +62,9 @@ struct Metric {
     fileprivate var samples: (type: String, lines: [String])? {
         switch value {
         case .text: return nil
-        case .gauge(let number): return ("gauge", ["\(family?.labels ?? "") \(number.plain)"])
+        case .gauge(let number): return ("gauge", ["\(labels) \(number.plain)"])
         case .counter(let number): return ("counter", [" \(number.plain)"])
-        case .durations(let all, let earlier):
+        case .durations(let all, let earlier, _):
             let quantiles = (earlier == nil ? [0.5] : [0.5, 0.9, 0.99]).map { share in
                 let found = all.percentile(share, since: earlier ?? Histogram()).map { "\(Double($0) / 1_000)" }
                 return "{quantile=\"\(share)\"} \(found ?? "NaN")"
@@ -71,12 +85,12 @@ extension [Metric] {
     func exposition(of names: Set<String> = []) -> String {
         var (text, last) = ("", "")
         for metric in self {
-            let name = metric.family?.name ?? metric.name
+            let name = metric.name
             guard let (type, all) = metric.samples else { continue }
             let lines = all.filter { line in
                 names.isEmpty || names.contains(name) || names.contains(name + line.prefix { $0 != " " })
             }
-            if name != last, !lines.isEmpty { text += "# HELP \(name) \(name)\n# TYPE \(name) \(type)\n" }
+            if name != last, !lines.isEmpty { text += "# HELP \(name) \(metric.help)\n# TYPE \(name) \(type)\n" }
             last = name
             for line in lines { text += name + line + "\n" }
         }

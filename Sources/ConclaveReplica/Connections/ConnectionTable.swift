@@ -114,6 +114,8 @@ struct ConnectionTable: Sendable {
     /// The socket is gone.
     mutating func remove(_ id: ConnectionID) {
         guard let slot = slotOfID.removeValue(forKey: id) else { return }
+        if !slots[slot].isClosing { statistics.lostConnections += 1 }
+        statistics.unanswered -= slots[slot].order.outstanding
         enter(.closing, slot)
         // A new value lets go of the buffers.
         slots[slot] = ClientConnection(
@@ -125,11 +127,12 @@ struct ConnectionTable: Sendable {
 
     private mutating func enter(_ phase: ClientConnection.Phase, _ slot: Int) {
         if case .fresh = slots[slot].phase { freshCount -= 1 }
+        if case .creating = slots[slot].phase { statistics.unanswered -= 1 }
         if let session = slots[slot].session, slotOfSession[session] == slot { slotOfSession[session] = nil }
         slots[slot].phase = phase
         switch phase {
         case .fresh: freshCount += 1
-        case .creating: break
+        case .creating: statistics.unanswered += 1
         case .established(let session): slotOfSession[session] = slot
         case .closing: watches.removeAll(of: slots[slot].id.rawValue)
         }
@@ -244,12 +247,16 @@ struct ConnectionTable: Sendable {
     // MARK: The order of replies
 
     /// Later requests wait for the reply to this one.
-    mutating func beginWrite(_ request: Request) { slots[request.slot].order.beganWrite() }
+    mutating func beginWrite(_ request: Request) {
+        slots[request.slot].order.beganWrite()
+        statistics.unanswered &+= 1
+    }
 
     /// - Returns: whether the reply is still wanted.
     mutating func endWrite(_ request: Request) -> Bool {
         guard isOpen(request) else { return false }
         slots[request.slot].order.answeredWrite()
+        statistics.unanswered &-= 1
         return true
     }
 
@@ -257,6 +264,7 @@ struct ConnectionTable: Sendable {
     @inline(__always)
     mutating func defers(_ request: Request, _ body: ByteReader) -> Bool {
         guard slots[request.slot].order.outstanding > 0 else { return false }
+        statistics.unanswered &+= 1
         slots[request.slot].order.append(.read(request, body: Array(body.bytes[body.offset..<body.end])))
         return true
     }
@@ -264,6 +272,7 @@ struct ConnectionTable: Sendable {
     /// Refuses a request after the writes that the connection has sent before.
     mutating func refuse(_ request: Request, _ code: ZooKeeperError.Code, _ size: SizeRefusal? = nil) {
         guard slots[request.slot].order.outstanding > 0 else { return fail(request, code, size) }
+        statistics.unanswered &+= 1
         slots[request.slot].order.append(.failure(request, code, size))
     }
 
@@ -271,6 +280,7 @@ struct ConnectionTable: Sendable {
     @inline(__always)
     mutating func nextDeferredRead(_ slot: Int) -> (request: Request, body: [UInt8])? {
         while slots[slot].order.hasDeferred, !slots[slot].isClosing, let next = slots[slot].order.next() {
+            statistics.unanswered &-= 1
             switch next {
             case .read(let request, let body): return (request, body)
             case .failure(let request, let code, let size): fail(request, code, size)
@@ -313,9 +323,10 @@ struct ConnectionTable: Sendable {
             return fail(request, .marshallingError)
         }
         slots[slot].output.closeLength(at: start)
-        let (bytes, latency) = (slots[slot].output.count - start, max(0, now.milliseconds(since: request.received)))
-        statistics.replied(bytes: bytes, latencyMilliseconds: latency)
-        slots[slot].statistics.replied(zxid, latencyMilliseconds: latency, now: now)
+        let bytes = slots[slot].output.count - start
+        let latency = max(0, now.nanoseconds &- request.received.nanoseconds) / 1_000
+        statistics.replied(bytes: bytes, latencyMicroseconds: latency)
+        slots[slot].statistics.replied(zxid, latencyMicroseconds: latency, now: now)
         budget.spend(bytes * TurnBudget.copiedByte)
         sent(slot)
     }
@@ -325,7 +336,8 @@ struct ConnectionTable: Sendable {
         guard !slots[slot].isClosing else { return }
         let before = slots[slot].output.count
         slots[slot].output.writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
-        statistics.eventBytes &+= slots[slot].output.count - before
+        // Without the frame's length, as for replies.
+        statistics.eventBytes &+= slots[slot].output.count - before - 4
         budget.spend(TurnBudget.event)
         sent(slot)
         guard slots[slot].output.count > options.outputLimitBytes else { return }

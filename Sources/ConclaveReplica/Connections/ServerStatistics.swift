@@ -16,6 +16,12 @@ package struct ServerStatistics: Sendable {
     package var connections = 0
     package var openedConnections = 0
     package var rejectedConnections = 0
+    /// Ended by the client or the network, and not by this server or a request to close the session.
+    package var lostConnections = 0
+    /// Opened without TLS.
+    package var plainConnections = (local: 0, remote: 0)
+    /// Connect requests, writes, syncs and the reads after them, of open connections.
+    var unanswered = 0
     package var silentConnections = 0
     package var connectRequests = 0
     package var returningSessions = 0
@@ -25,10 +31,17 @@ package struct ServerStatistics: Sendable {
     package var failedHandshakes = 0
 
     /// What `srst` sets back.
-    mutating func reset() { (received, sent, latency) = (0, 0, LatencyStatistics()) }
+    mutating func reset() {
+        (received, sent, latency) = (0, 0, LatencyStatistics())
+        (lastResponseBytes, smallestResponseBytes, largestResponseBytes) = (-1, -1, -1)
+    }
 
-    mutating func replied(bytes: Int, latencyMilliseconds: Int64) {
-        latency.record(latencyMilliseconds)
+    mutating func openedPlain(isLocal: Bool) {
+        if isLocal { plainConnections.local += 1 } else { plainConnections.remote += 1 }
+    }
+
+    mutating func replied(bytes: Int, latencyMicroseconds: Int64) {
+        latency.record(latencyMicroseconds)
         lastResponseBytes = bytes
         smallestResponseBytes = smallestResponseBytes < 0 ? bytes : min(smallestResponseBytes, bytes)
         largestResponseBytes = max(largestResponseBytes, bytes)
@@ -51,10 +64,11 @@ package struct ConnectionStatistics: Sendable {
     package var lastXid: Int64 = -1
     package var lastZxid = Zxid(rawValue: -1)
     package var lastResponse = Instant.start
-    package var lastLatencyMilliseconds: Int64 = 0
+    private var lastLatencyMicroseconds: Int64 = 0
     package var latency = LatencyStatistics()
     private var operation = OperationCode.error
 
+    package var lastLatencyMilliseconds: Int64 { lastLatencyMicroseconds / 1_000 }
     package var lastOperation: String { operation.shortName }
 
     mutating func reset() { (received, sent, latency) = (0, 0, LatencyStatistics()) }
@@ -64,25 +78,28 @@ package struct ConnectionStatistics: Sendable {
         self.operation = operation
     }
 
-    mutating func replied(_ zxid: Zxid, latencyMilliseconds: Int64, now: Instant) {
-        latency.record(latencyMilliseconds)
-        (lastZxid, lastLatencyMilliseconds, lastResponse) = (zxid, latencyMilliseconds, now)
+    mutating func replied(_ zxid: Zxid, latencyMicroseconds: Int64, now: Instant) {
+        latency.record(latencyMicroseconds)
+        (lastZxid, lastLatencyMicroseconds, lastResponse) = (zxid, latencyMicroseconds, now)
     }
 }
 
-/// Least, mean and greatest of a series of milliseconds.
+/// Least, mean and greatest of a series of microseconds, told in milliseconds.
 package struct LatencyStatistics: Sendable {
-    package private(set) var minimum: Int64 = 0
-    package private(set) var maximum: Int64 = 0
+    private var least = Int64.max
+    private var greatest: Int64 = 0
     private var total: Int64 = 0
     private var count: Int64 = 0
 
-    package var average: Double { count == 0 ? 0 : Double(total) / Double(count) }
+    /// Rounded outward, so that the average lies between them.
+    package var minimum: Int64 { count == 0 ? 0 : least / 1_000 }
+    package var maximum: Int64 { (greatest + 999) / 1_000 }
+    package var average: Double { count == 0 ? 0 : Double(total) / Double(count) / 1_000 }
 
-    mutating func record(_ milliseconds: Int64) {
-        minimum = count == 0 ? milliseconds : min(minimum, milliseconds)
-        maximum = max(maximum, milliseconds)
-        total &+= milliseconds
-        count += 1
+    mutating func record(_ microseconds: Int64) {
+        least = min(least, microseconds)
+        greatest = max(greatest, microseconds)
+        total &+= microseconds
+        count &+= 1
     }
 }

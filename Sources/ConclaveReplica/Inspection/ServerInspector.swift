@@ -25,9 +25,10 @@ package struct ServerInspector {
     package var statistics: ServerStatistics { server.connections.statistics }
     package var metrics: ServerMetrics { server.metrics }
 
-    /// Requests that wait for their commit, and the share of connect requests that the throttle refuses.
+    /// Unanswered requests of this server's clients, and the share of connect requests that the throttle refuses.
     package var load: (outstanding: Int, localSessions: Int, dropChance: Double) {
-        (server.pipeline.count, server.sessions.local.count, server.handshake.throttle.dropChance)
+        let outstanding = statistics.unanswered + server.forwarder.pingCount
+        return (outstanding, server.sessions.local.count, server.handshake.throttle.dropChance)
     }
 
     /// `nil` for a standalone server.
@@ -41,6 +42,11 @@ package struct ServerInspector {
             syncedObservers: replica.role.learning?.value.relay?.machine.report.syncedObservers,
             proposalSizes: leading?.proposalSizes ?? ProposalSizes())
     }
+
+    /// Since when the oldest write waits for its sync; `nil` if none does.
+    package var diskWaitsSince: Instant? { replica.member.diskWaitsSince }
+    /// Whether its data are missing or corrupt, and have to come from other servers.
+    package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.lineage.isWrong }
 
     /// The servers that learn from this one.
     package var learners: [LearnerReport] {

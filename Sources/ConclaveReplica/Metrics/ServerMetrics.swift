@@ -16,6 +16,9 @@ package struct ServerMetrics: Sendable {
     package private(set) var elections = Histogram()
     package private(set) var followerSyncs = Histogram()
     package private(set) var observerSyncs = Histogram()
+    /// From the start or the end of a role to serving with a quorum; and those after which this server led.
+    package private(set) var outages = Histogram()
+    package private(set) var leaderOutages = Histogram()
 
     package internal(set) var digestMismatches: Int64 = 0
     package private(set) var applied = 0
@@ -26,6 +29,7 @@ package struct ServerMetrics: Sendable {
     package private(set) var sentDifferences = 0
     package private(set) var digests = RingBuffer<(zxid: Zxid, digest: TreeDigest)>()
 
+    private var unavailableSince: Instant?
     private var lookingSince: Instant?
     private var electedAt = Instant.start
     private var snapshotTakers: [LinkID] = []
@@ -54,9 +58,12 @@ package struct ServerMetrics: Sendable {
 
     // MARK: Roles
 
+    mutating func stoppedServing(now: Instant) { unavailableSince = unavailableSince ?? now }
+
     mutating func beganLooking(now: Instant) {
         searches += 1
         lookingSince = now
+        stoppedServing(now: now)
     }
 
     mutating func elected(now: Instant) {
@@ -64,9 +71,13 @@ package struct ServerMetrics: Sendable {
         (lookingSince, electedAt) = (nil, now)
     }
 
-    mutating func caughtUp(as role: ServingRole, now: Instant) {
-        guard role == .observer else { return followerSyncs.record(from: electedAt, to: now) }
-        observerSyncs.record(from: electedAt, to: now)
+    /// With a quorum.
+    mutating func beganServing(as role: ServingRole, now: Instant) {
+        if role == .follower { followerSyncs.record(from: electedAt, to: now) }
+        if role == .observer { observerSyncs.record(from: electedAt, to: now) }
+        guard let since = unavailableSince.take() else { return }
+        outages.record(from: since, to: now)
+        if role == .leader { leaderOutages.record(from: since, to: now) }
     }
 
     mutating func snapshotNeeded(by link: LinkID, among open: [LinkID]) {

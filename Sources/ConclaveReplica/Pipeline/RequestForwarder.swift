@@ -34,6 +34,7 @@ struct RequestForwarder: Sendable {
 
     /// The writes, syncs and pings of this server's own clients that wait.
     private(set) var count = 0
+    private(set) var pingCount = 0
     /// Each in the order in which it was sent.
     private var writes: [SessionID: RingBuffer<PendingWrite>] = [:]
     private var syncs = RingBuffer<Sync>()
@@ -81,7 +82,7 @@ struct RequestForwarder: Sendable {
 
     mutating func ask(_ question: Question, about session: SessionID, timeoutMilliseconds: Int32, isPing: Bool) {
         if case .join = question { forget(session) }
-        if case .ping = question { count += 1 }
+        if case .ping = question { (count, pingCount) = (count + 1, pingCount + 1) }
         questions[session, default: RingBuffer()].append(question)
         calls.append(.revalidate(session, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing))
     }
@@ -116,7 +117,7 @@ struct RequestForwarder: Sendable {
     mutating func takeQuestion(about session: SessionID) -> Question? {
         let question = questions[session]?.popFirst()
         if questions[session]?.isEmpty == true { questions[session] = nil }
-        if case .ping = question { count -= 1 }
+        if case .ping = question { (count, pingCount) = (count - 1, pingCount - 1) }
         return question
     }
 

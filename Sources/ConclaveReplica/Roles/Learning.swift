@@ -313,7 +313,6 @@ struct Learning: Sendable {
         member.noteCompany()
         member.serve(as: role, in: epoch, leaderConfirmsSessions: machine.leaderConfirmsSessions)
         member.actions.log(.info, "follows server \(machine.leader) in epoch \(epoch)", .following)
-        member.server.metrics.caughtUp(as: role, now: member.now)
         if member.options.observerPort != nil, role == .follower {
             let relaying = LeaderMachine(
                 relayingIn: epoch, confirmsSessions: machine.leaderConfirmsSessions, options: member.options,
@@ -333,9 +332,11 @@ struct Learning: Sendable {
             case .forwarded(let link, let request, let identities):
                 member.server.relay(.request(request, identities), of: link.rawValue)
             case .revalidate(let link, let session, let timeout, let isPing):
+                if !isPing { member.server.metrics.revalidations += 1 }
                 member.server.relay(
                     .revalidate(session, timeoutMilliseconds: timeout, isPing: isPing), of: link.rawValue)
-            case .synchronised(_, let id):
+            case .synchronised(let link, let id):
+                member.server.metrics.synchronised(link)
                 member.actions.log(.info, "observer \(id) is up to date and follows this server")
             default: relay?.perform(action, &member)
             }

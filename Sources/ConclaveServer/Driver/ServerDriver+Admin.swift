@@ -40,8 +40,6 @@ extension ServerDriver: AdminHost {
         return status
     }
 
-    func answer(word: String) -> String { monitor.answer(word: word) }
-
     func resetServerStatistics() { replica.handle(.resetServerStatistics, at: moment) }
     func resetConnectionStatistics() { replica.handle(.resetConnectionStatistics, at: moment) }
     func requestSnapshot() { replica.handle(.snapshotWanted, at: moment) }

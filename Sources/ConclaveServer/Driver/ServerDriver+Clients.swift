@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveKerberos
@@ -47,7 +48,7 @@ extension ServerDriver {
             return replica.handle(.closed, on: id, at: moment)
         }
         connections[id] = link
-        guard let tls else { return }
+        guard let tls else { return replica.handle(.openedPlain(isLocal: peer?.isLoopback != false), at: moment) }
         replica.handle(.secured(subject: subject), on: id, at: moment)
         let (name, how) = (subject ?? "no certificate", tls.isResumed ? "resumed" : "new")
         note(.debug, "\(address) (\(name)) speaks \(tls.agreement), \(how)")
@@ -100,10 +101,9 @@ extension ServerDriver {
         case .pauseReading(let id): connections[id]?.connection.pauseReading()
         case .resumeReading(let id): connections[id]?.connection.resumeReading()
         case .command(let word, let id):
-            let text =
-                Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
-                ?? answer(word: word)
-            replica.handle(.answered(text), on: id, at: moment)
+            let send = { [unowned self] text in replica.handle(.answered(text), on: id, at: moment) }
+            let refusal = Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
+            if let refusal { send(refusal) } else { monitor.answer(word: word, then: send) }
         case .judgeKerberos(let token, let id): judge(token, of: id)
         case .note(let event): log.record(event)
         }

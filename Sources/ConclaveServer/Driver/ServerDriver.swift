@@ -161,19 +161,20 @@ final class ServerDriver {
 
     func report(_ report: StorageWorker.Report) {
         switch report {
-        case .done(let report, let milliseconds):
+        case .done(let report, let microseconds):
             guard !isKilled else { return }
-            record(report, milliseconds)
+            record(report, microseconds)
             replica.handle(.stored(report), at: moment)
         case .failed(let error): if isKilled { finish(nil) } else { fail(error) }
         case .stopped: finish(nil)
         }
     }
 
-    private func record(_ report: StorageReport, _ milliseconds: Int64) {
+    private func record(_ report: StorageReport, _ microseconds: Int64) {
         switch report {
         case .appended:
-            storageStatistics.syncs.record(milliseconds: milliseconds)
+            storageStatistics.syncs.record(microseconds)
+            let milliseconds = microseconds / 1_000
             guard milliseconds > configuration.slowSyncMilliseconds else { return }
             storageStatistics.slowSyncs += 1
             note(
@@ -181,7 +182,7 @@ final class ServerDriver {
                 duration: .milliseconds(milliseconds))
         case .snapshot(.finished, _):
             let milliseconds = loop.now.milliseconds(since: snapshotStart)
-            storageStatistics.snapshots.record(milliseconds: milliseconds)
+            storageStatistics.snapshots.record(from: snapshotStart, to: loop.now)
             note(
                 .info, "snapshot written in \(milliseconds) ms", .snapshotWritten,
                 duration: .milliseconds(milliseconds))

@@ -109,8 +109,7 @@ enum Starter {
             loop: loop, configuration: configuration, security: security, audit: audit, replica: replica, log: log,
             ended: ended)
         driver.onRole = { roles.set($0) }
-        driver.storageStatistics.replayed.record(milliseconds: Int64(data.recovered.replayed))
-        driver.storageStatistics.loads.record(milliseconds: data.loadMilliseconds)
+        driver.storageStatistics = data.statistics
         let confined = LoopConfined(driver, on: loop)
         do throws(SystemError) {
             let worker = try StorageWorker(

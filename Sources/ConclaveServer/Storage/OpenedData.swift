@@ -1,3 +1,4 @@
+import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
@@ -13,7 +14,8 @@ struct OpenedData {
     let found: MemberData
     /// The newest transactions, for servers that catch up.
     let recent: [Transaction]
-    let loadMilliseconds: Int64
+    /// Of the recovery.
+    let statistics: StorageStatistics
     /// What an operator should know.
     let warnings: [String]
 
@@ -74,10 +76,14 @@ struct OpenedData {
             warnings += loader.digestMismatches.map {
                 "replaying \($0.zxid): digest mismatch: found \($0.found), the log says \($0.expected)"
             }
+            var statistics = StorageStatistics()
+            statistics.loads.record(from: start, to: SystemClock.now())
+            statistics.replayed.record(milliseconds: Int64(found.recovered.replayed))
+            statistics.digestMismatches = loader.digestMismatches.count
             return OpenedData(
                 store: store, tree: loader.tree, locks: locks, found: found,
                 recent: Array(loader.recent),
-                loadMilliseconds: SystemClock.now().milliseconds(since: start), warnings: warnings)
+                statistics: statistics, warnings: warnings)
         } catch {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)

@@ -9,8 +9,8 @@ import Synchronization
 /// Whatever they find out they report. The first error ends both; it is the last report, made when neither touches a file any more.
 final class StorageWorker: Sendable {
     enum Report: Sendable {
-        /// - Parameter milliseconds: how long it took.
-        case done(StorageReport, milliseconds: Int64)
+        /// - Parameter microseconds: how long it took.
+        case done(StorageReport, microseconds: Int64)
         case failed(StorageError)
         case stopped
     }
@@ -91,7 +91,8 @@ final class StorageWorker: Sendable {
                     var outcome = shortage(request)
                     if outcome == nil { outcome = try perform(request, &performer) }
                     if let outcome {
-                        report(.done(outcome, milliseconds: SystemClock.now().milliseconds(since: start)))
+                        report(
+                            .done(outcome, microseconds: (SystemClock.now().nanoseconds - start.nanoseconds) / 1_000))
                     }
                     if case .close = request { return .stopped }
                 }

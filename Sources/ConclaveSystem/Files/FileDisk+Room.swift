@@ -11,19 +11,25 @@ import Darwin
 
 /// How much more a folder can hold.
 extension FileDisk {
+    /// Of the file system on which a folder lies: statvfs(3). `nil` if it does not tell.
+    package func space(in directory: String) -> (freeBytes: Int64, totalBytes: Int64)? {
+        var status = statvfs()
+        guard statvfs(directory, &status) == 0 else { return nil }
+        let bytes = { (blocks: Int64) -> Int64 in
+            let (product, isHuge) = blocks.multipliedReportingOverflow(by: Int64(clamping: status.f_frsize))
+            return isHuge ? .max : product
+        }
+        return (bytes(Int64(clamping: status.f_bavail)), bytes(Int64(clamping: status.f_blocks)))
+    }
+
     /// Whether a folder has room for so many more bytes.
     ///
     /// Asked by reserving them in a file that is removed at once: only that counts quotas too. Where a file system cannot reserve,
     /// what it says is free decides.
     /// - Throws: if no file can be made there, also for want of a descriptor.
     package func hasRoom(for bytes: Int64, in directory: String) throws(DiskError) -> Bool {
-        var status = statvfs()
         // A file system that does not tell counts as one with room: the next step finds out.
-        if statvfs(directory, &status) == 0 {
-            let (free, isHuge) = Int64(clamping: status.f_bavail)
-                .multipliedReportingOverflow(by: Int64(clamping: status.f_frsize))
-            if !isHuge, free < bytes { return false }
-        }
+        if let space = space(in: directory), space.freeBytes < bytes { return false }
         var disk = FileDisk()
         // As storage names what it has not finished: the next start removes what a crash leaves.
         let path = directory + "/snapshot.room.tmp"

@@ -32,6 +32,12 @@ package enum PrivateFile {
             changedSeconds: changed.tv_sec, changedNanoseconds: changed.tv_nsec)
     }
 
+    /// stat(2); `nil` unless it is a regular file.
+    package static func fileSize(_ path: String) -> Int64? {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? Int64(status.st_size) : nil
+    }
+
     /// The whole file; an error if it is longer than the limit.
     package static func read(_ path: String, limitBytes: Int) throws(SystemError) -> [UInt8] {
         let file = try descriptor(path, O_RDONLY)

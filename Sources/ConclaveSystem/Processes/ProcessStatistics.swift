@@ -16,7 +16,7 @@ package struct ProcessStatistics: Equatable, Sendable {
     /// CPU time that all threads have used, in microseconds: getrusage(2).
     package var processorMicroseconds: Int64
 
-    /// Asks now: a handful of system calls.
+    /// Asks now. Cost: the number of open descriptors.
     package static func current() -> ProcessStatistics {
         var usage = rusage()
         #if canImport(Glibc)
@@ -80,7 +80,7 @@ package struct ProcessStatistics: Equatable, Sendable {
         #else
         let folder = "/dev/fd"
         #endif
-        guard let stream = opendir(folder) else { return nil }
+        guard let stream = opendir(folder) else { return errno == EMFILE ? descriptorLimits()?.soft : nil }
         defer { closedir(stream) }
         var count = 0
         while readdir(stream) != nil { count += 1 }

@@ -19,6 +19,9 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     static let once: WatchModes = [.data, .child]
     package static let all: WatchModes = [.data, .child, .persistent, .recursive]
 
+    /// 1 if they hear both of a node's data and of its list of children, else 0.
+    var twofold: Int { !isDisjoint(with: [.child, .persistent]) && self != .child ? 1 : 0 }
+
     /// The mode that an addWatch request names: 0 persistent, 1 recursive; `nil` for anything else.
     package init?(addWatchMode: Int32) {
         switch addWatchMode {

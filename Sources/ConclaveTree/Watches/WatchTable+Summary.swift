@@ -32,15 +32,8 @@ extension WatchTable {
         return summary
     }
 
-    /// The entries of both tables: a persistent watch stands in each of them.
-    package var entryCount: Int {
-        paths.reduce(0) { sum, path in
-            path.watches.reduce(sum) { sum, watch in
-                sum + (watch.modes.isDisjoint(with: Self.dataTable) ? 0 : 1)
-                    + (watch.modes.isDisjoint(with: [.child, .persistent, .recursive]) ? 0 : 1)
-            }
-        }
-    }
+    /// The entries of Apache 3.9's two tables, of data and of children: a persistent watch stands in each. Cost: O(1).
+    package var entryCount: Int { count + twofoldCount }
 
     /// How many paths a connection watches, in any way.
     package func watchCount(of watcher: UInt64) -> Int {

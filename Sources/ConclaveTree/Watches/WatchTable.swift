@@ -68,6 +68,8 @@ package struct WatchTable: Sendable {
     /// What all watches count for together.
     package private(set) var bytes = 0
     var recursiveCount = 0
+    /// See ``WatchModes/twofold``.
+    private(set) var twofoldCount = 0
 
     package init(budget: Budget = Budget(), hashSeed: UInt64 = 0x6A09_E667_F3BC_C908) {
         self.budget = budget
@@ -113,6 +115,7 @@ package struct WatchTable: Sendable {
         watchers[Int(slot)].add(pathSlot, at: paths[Int(pathSlot)].watches.count, cost)
         paths[Int(pathSlot)].watches.append(Watch(watcher: watcher, slot: slot, modes: modes))
         count += 1
+        twofoldCount &+= modes.twofold
         if modes.contains(.recursive) { recursiveCount += 1 }
         return true
     }
@@ -162,6 +165,7 @@ package struct WatchTable: Sendable {
         watchers[Int(slot)].places = [:]
         for (pathSlot, place) in places {
             if paths[Int(pathSlot)].watches[place].modes.contains(.recursive) { recursiveCount -= 1 }
+            twofoldCount &-= paths[Int(pathSlot)].watches[place].modes.twofold
             removeWatch(at: pathSlot, place)
         }
         slotOfWatcher[watcher] = nil
@@ -172,6 +176,7 @@ package struct WatchTable: Sendable {
     private mutating func setModes(at pathSlot: UInt32, _ place: Int, _ modes: WatchModes) {
         let old = paths[Int(pathSlot)].watches[place].modes
         recursiveCount += (modes.contains(.recursive) ? 1 : 0) - (old.contains(.recursive) ? 1 : 0)
+        twofoldCount &+= modes.twofold &- old.twofold
         guard modes.isEmpty else { return paths[Int(pathSlot)].watches[place].modes = modes }
         let slot = paths[Int(pathSlot)].watches[place].slot
         let cost = Self.cost(paths[Int(pathSlot)].path)
@@ -207,6 +212,7 @@ package struct WatchTable: Sendable {
         for place in 0..<total {
             var watch = paths[Int(pathSlot)].watches[place]
             if !watch.modes.isDisjoint(with: heard) { output.append(watch.watcher) }
+            if twofoldCount > 0 { twofoldCount &-= watch.modes.twofold &- watch.modes.subtracting(used).twofold }
             watch.modes.subtract(used)
             if watch.modes.isEmpty {
                 watchers[Int(watch.slot)].remove(pathSlot, cost)

@@ -85,11 +85,11 @@ import Testing
             try client.perform(.getData(path: "/a", watch: true))
             try client.perform(.delete(path: "/a", version: -1))
             #expect(try RawClient(port: admin.server.port).isClosedWithoutAnswer())
-            #expect(try admin.metrics("cnt_readlatency", "cnt_updatelatency", "watch_bytes") == [1, 2, 34])
+            #expect(try admin.metrics("cnt_readlatency", "cnt_updatelatency", "watch_bytes") == [1, 2, 30])
             #expect(try admin.metrics("connection_rejected", "response_bytes") == [1, 194])
             let chosen = try admin.ask("/metrics?name%5B%5D=updatelatency_count").body
-            #expect(
-                chosen == "# HELP updatelatency updatelatency\n# TYPE updatelatency summary\nupdatelatency_count 2\n")
+            #expect(chosen.hasPrefix("# HELP updatelatency Milliseconds") && chosen.count { $0 == "\n" } == 3)
+            #expect(chosen.hasSuffix("\n# TYPE updatelatency summary\nupdatelatency_count 2\n"))
         }
     }
 

@@ -70,10 +70,10 @@ def tolerated_table():
         Tolerated("3.8.0 lets anybody ask whether a node exists; 3.8.4 and later, and ours, want READ (ZOOKEEPER-2590)",
                   lambda request, apache, ours: request.operation == EXISTS and both_replied(apache, ours)
                   and apache[:3] == ours[:3] and apache[3] == 0 and ours[3] == -102),
-        Tolerated("3.9.0 and later count a recursive watch once; 3.8.0 and ours twice, for it is in both lists",
+        Tolerated("3.8.0 counts a recursive watch twice, for it is in both lists; 3.9.0 and later, and ours, once",
                   lambda request, apache, ours: request.text == "counters"
                   and {**apache, "watch_count": ""} == {**ours, "watch_count": ""}
-                  and 0 < int(apache["watch_count"]) < int(ours["watch_count"])),
+                  and 0 < int(ours["watch_count"]) < int(apache["watch_count"])),
         Tolerated("3.8.0 stumbles over a null identity in an ACL; the list is invalid",
                   lambda request, apache, ours: has_null_identity(request) and both_replied(apache, ours)
                   and apache[:3] == ours[:3] and apache[3] == -5

@@ -141,9 +141,9 @@ def check_shapes():
     missing = [name for name in GAUGES if name not in found]
     same("mntr gauges missing", missing, [])
     same("mntr znode_count", found.get("znode_count"), str(counts[1]))
-    # Of the five kinds that `busy` sets, release 3.9 counts the recursive one once, 3.8 and ours twice.
+    # Of the five kinds that `busy` sets, release 3.8 counts the recursive one twice, 3.9 and ours once.
     counts = [int(one["watch_count"]) for one in (found, wanted)]
-    same("mntr watch_count", counts[0] - counts[1] in ((0, 1) if harness.apache_release is releases.NEWER else (0,)), True)
+    same("mntr watch_count", counts[0] - counts[1] in ((0,) if harness.apache_release is releases.NEWER else (-1, 0)), True)
     for name in ("ephemerals_count", "global_sessions", "num_alive_connections",
                  "approximate_data_size", "server_state", "local_sessions"):
         same(f"mntr {name}", found.get(name), wanted[name])

@@ -21,7 +21,7 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
-           "databases", "engines")
+           "metric_causes", "alerts", "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search")

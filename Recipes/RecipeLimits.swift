@@ -6,13 +6,13 @@ package enum RecipeLimits {
 
     package static let largeItem = Limit(
         "item for which room is left", 65_536, .bytes,
-        beyond: "The request that puts a larger item is made up to a kilobyte longer than it need be.",
+        beyond: "The request that puts a larger item is padded by up to a kilobyte.",
         reason: "What can be put can then be claimed and moved, whatever the servers' limit of a request is.")
 
     package static let consumerIdentity = Limit(
         "identity of a queue's consumer", 256, .bytes,
         beyond: "The claim on an item carries the beginning of it.",
-        reason: "It stands in one request with the item.")
+        reason: "It shares one request with the item.")
 
     package static let earlierDeliveries = Limit(
         "earlier deliveries of an item whose consumer is stopped", 100, .items,
@@ -52,7 +52,7 @@ package enum RecipeLimits {
     package static let readAhead = Limit(
         "items read ahead", 64, .items,
         beyond: "The next are read when these have been taken.",
-        reason: "Whoever else takes meanwhile makes them worthless.")
+        reason: "They become stale when another client takes items.")
 
     package static let readAheadBytes = Limit(
         "bytes read ahead", 262_144, .bytes,
@@ -66,7 +66,7 @@ package enum RecipeLimits {
 
     package static let spread = Limit(
         "items over which takers spread", 512, .items,
-        beyond: "They meet again, and try for another item.",
+        beyond: "Takers collide more often, and then try another item.",
         reason: "An item may be overtaken by so many.")
 
     package static let marks = Limit(
@@ -88,7 +88,7 @@ package enum RecipeLimits {
 
     package static let lockDelay = Limit(
         "lock-delay", 3_600, .seconds,
-        beyond: "The call throws BadArguments; a longer one in a node is not believed.",
+        beyond: "The call throws BadArguments; a longer one in a node is not honoured.",
         reason: "A mistyped delay would block a lock for days.")
 
     package static let listedContenders = Limit(
@@ -115,7 +115,7 @@ package enum RecipeLimits {
 
     package static let history = Limit(
         "revisions, or versions of a set, that are kept", 10_000, .nodes,
-        beyond: "So many are kept, whatever is asked for.",
+        beyond: "Only this many are kept, whatever is configured.",
         reason: "Every publication lists their names.")
 
     package static let deletedRevisions = Limit(
@@ -157,8 +157,8 @@ package enum RecipeLimits {
 
     package static let brokenRounds = Limit(
         "broken rounds that a barrier remembers", 16, .times,
-        beyond: "Whoever was in an older one and wakes up so late takes it for one that opened.",
-        reason: "They stand in one short node.")
+        beyond: "A member of an older broken round that wakes this late sees it as opened.",
+        reason: "They are stored in one short node.")
 
     package static let checkedMembers = Limit(
         "members that the last at a count barrier checks in one transaction", 1_000, .members,
@@ -177,7 +177,7 @@ package enum RecipeLimits {
 
     package static let remembered = Limit(
         "members that have gone and are remembered", 1_000, .members,
-        beyond: "The longest gone are forgotten.",
+        beyond: "Those that left first are forgotten.",
         reason: "Names that are never used again would add up.")
 
     package static let pendingDeletions = Limit(
@@ -190,12 +190,12 @@ package enum RecipeLimits {
     package static let keptRuns = Limit(
         "runs that a schedule remembers", 10, .times,
         beyond: "The oldest is forgotten.",
-        reason: "They stand in one node, which is written three times for each run.")
+        reason: "They are stored in one node, which is written three times for each run.")
 
     package static let pauses = Limit(
         "pauses of a schedule that no scheduler has dealt with", 100, .times,
         beyond: "The call throws QuotaExceeded.",
-        reason: "They stand in one node until their due times are on record.")
+        reason: "They are stored in one node until their due times are on record.")
 
     package static let searchedNodes = Limit(
         "nodes that are searched for schedules", 1_000_000, .nodes,

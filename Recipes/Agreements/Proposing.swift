@@ -23,7 +23,7 @@ struct Proposing: Sendable {
         }
         guard timeout.wholeMilliseconds > 0 else {
             throw ZooKeeperError(
-                .badArguments, path: nodes.path, message: "the timeout of a change is at least a millisecond")
+                .badArguments, path: nodes.path, message: "the timeout of a change must be at least a millisecond")
         }
         self.nodes = nodes
         self.id = id

@@ -125,7 +125,7 @@ extension CommandChannel {
                 // Somebody acknowledged it in between.
             }
         }
-        throw ZooKeeperError(.notEmpty, path: node, message: "acknowledgements come as fast as they are removed")
+        throw ZooKeeperError(.notEmpty, path: node, message: "new acknowledgements kept arriving during the removal")
     }
 
     // MARK: - Names

@@ -44,10 +44,12 @@ final class ConfigurationBackup: Sendable {
             defer { disk.close(open) }
             let size = try disk.size(of: open)
             var bytes: [UInt8] = []
-            guard size <= Self.sizeLimit else { throw DiskError(.full, path: file, message: "larger than a value") }
+            guard size <= Self.sizeLimit else {
+                throw DiskError(.full, path: file, message: "larger than any value can be")
+            }
             _ = try disk.read(open, at: 0, count: Int(size), into: &bytes)
             if let content = Self.decode(bytes) { return content }
-            throw DiskError(.notFound, path: file, message: "not a whole backup")
+            throw DiskError(.notFound, path: file, message: "incomplete or corrupt backup")
         } catch {
             state.withLock { $0.problem = "\(error.path): \(error.message)" }
             return nil

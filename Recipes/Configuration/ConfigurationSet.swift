@@ -124,7 +124,7 @@ public struct ConfigurationSet: Sendable {
                 vanished += 1
                 guard vanished <= RecipeLimits.attempts.value else {
                     throw ZooKeeperError(
-                        .dataInconsistency, path: path, message: "the version that is pointed at is not there")
+                        .dataInconsistency, path: path, message: "the node of the current version is missing")
                 }
             } catch {
                 try await attempt.recover(from: error)
@@ -163,7 +163,7 @@ public struct ConfigurationSet: Sendable {
         _ content: [NodeName: [UInt8]], over current: ConfigurationSnapshot?
     ) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
         for key in content.keys where !key.isPossible {
-            throw ZooKeeperError(.badArguments, path: path, message: "a key is the name of a node")
+            throw ZooKeeperError(.badArguments, path: path, message: "a key must be a valid node name")
         }
         let known = try await versions()
         var pointerVersion = current?.pointerVersion

@@ -27,7 +27,7 @@ extension Contenders {
         let isOwn = hold.client === sessions.session
         try hold.confirm()
         guard isOwn else {
-            throw ZooKeeperError(.badArguments, path: hold.path, message: "the grant is that of another client")
+            throw ZooKeeperError(.badArguments, path: hold.path, message: "the grant belongs to another client")
         }
         return name
     }

@@ -69,7 +69,7 @@ extension LeadershipTerm {
                 }
             }
         }
-        throw ZooKeeperError(.badVersion, path: candidate, message: "the candidate changes its data all the time")
+        throw ZooKeeperError(.badVersion, path: candidate, message: "the candidate changed its data repeatedly")
     }
 
     /// Takes the offer back, and sees what has become of it.

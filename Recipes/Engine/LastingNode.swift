@@ -65,7 +65,8 @@ struct LastingNode: Sendable {
             throw ZooKeeperError(
                 .noAuth, path: path,
                 message:
-                    "the node may be a container, and its child \(Self.pinName), which would keep it, cannot be made")
+                    "the node may be a container, and its child \(Self.pinName), which would keep it, cannot be created"
+            )
         }
     }
 
@@ -133,7 +134,8 @@ struct LastingNode: Sendable {
         } catch {
             guard error.code != .noNode, !error.isOutcomeUnknown, !error.isSessionOver else { throw error }
             throw ZooKeeperError(
-                .connectionLoss, path: path, message: "the value was written, but may not stay: \(error.message)",
+                .connectionLoss, path: path,
+                message: "the value was written, but may be deleted with its container: \(error.message)",
                 underlying: error)
         }
         return stat

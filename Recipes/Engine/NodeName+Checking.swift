@@ -10,7 +10,8 @@ extension NodeName {
         if isPossible, NodePath("/" + text).violation == nil { return }
         throw ZooKeeperError(
             .badArguments, path: path,
-            message: "the name of \(bearer) is that of a node: not empty, not . or .., without / and control characters"
+            message:
+                "the name of \(bearer) must be a valid node name: not empty, not . or .., without / and control characters"
         )
     }
 }

@@ -85,7 +85,7 @@ enum Parents {
             if error.code.isWorthReconnecting || error.code == .cancelled { throw error }
             throw ZooKeeperError(
                 error.code, path: error.path,
-                message: "\(client.chroot), the path of the connect string, cannot be made: \(error.message)",
+                message: "\(client.chroot), the chroot of the connect string, cannot be created: \(error.message)",
                 underlying: error.underlying)
         }
     }

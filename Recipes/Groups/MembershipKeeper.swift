@@ -287,7 +287,7 @@ final class MembershipKeeper: Sendable {
     }
 
     func lostError(underlying: (any Error)? = nil) -> ZooKeeperError {
-        let reason = loss?.description ?? "it had been left"
+        let reason = loss?.description ?? "the member had left"
         return ZooKeeperError(
             .holdLost, path: path, message: "the membership has ended: \(reason)", underlying: underlying)
     }

@@ -27,7 +27,7 @@ final class IDBlocks: Sendable {
 
     func draw(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int64 {
         guard size > 0 else {
-            throw ZooKeeperError(.badArguments, path: path, message: "a block holds at least one number")
+            throw ZooKeeperError(.badArguments, path: path, message: "the block size must be at least 1")
         }
         while true {
             let (number, isGrowing) = state.withLock { state -> (Int64?, Bool) in
@@ -118,7 +118,7 @@ final class IDBlocks: Sendable {
 
     private var restarted: ZooKeeperError {
         ZooKeeperError(
-            .dataInconsistency, path: path, message: "the counter was made anew; its numbers have been given out before"
+            .dataInconsistency, path: path, message: "the counter was re-created; its ids would repeat"
         )
     }
 }

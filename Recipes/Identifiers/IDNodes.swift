@@ -72,7 +72,8 @@ struct IDNodes: Hashable, Sendable {
 
     private func id(of node: String) -> Result<Int64, ZooKeeperError> {
         guard let number = ContenderName(node)?.sequence else {
-            return .failure(ZooKeeperError(.protocolViolation, path: node, message: "the server appended no number"))
+            return .failure(
+                ZooKeeperError(.protocolViolation, path: node, message: "the server appended no sequence number"))
         }
         // Servers stay at the last number, so the end comes before it.
         return (0...ContenderName.lastSequence).contains(number) ? .success(Int64(number)) : .failure(exhausted)

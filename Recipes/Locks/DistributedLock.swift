@@ -189,7 +189,8 @@ public struct DistributedLock: Sendable {
     ) async throws(ZooKeeperError) -> Hold? {
         if let lockDelay, order == .firstCome || !(.zero...HoldMarker.delayLimit).contains(lockDelay) {
             throw ZooKeeperError(
-                .badArguments, path: path, message: "a lock-delay of at most \(HoldMarker.delayLimit) needs a fair lock"
+                .badArguments, path: path,
+                message: "a lock delay needs a fair lock, and must be at most \(HoldMarker.delayLimit)"
             )
         }
         return switch form {

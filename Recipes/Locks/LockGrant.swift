@@ -125,7 +125,7 @@ public enum HoldLoss: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .windowLapsed: "no server confirmed the session within the hold window"
         case .sessionOver: "the session is over"
-        case .nodeRemoved: "the node that stood for the hold was removed"
+        case .nodeRemoved: "the holder's node was removed"
         }
     }
 }

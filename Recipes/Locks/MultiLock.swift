@@ -125,7 +125,7 @@ public struct MultiLock: Sendable {
                 .badArguments, message: "\(members.count) locks together; 1 to \(Self.memberLimit) are allowed")
         }
         for (member, next) in zip(members, members.dropFirst()) where member.path.isSameNode(as: next.path) {
-            throw ZooKeeperError(.badArguments, path: member.path, message: "the same lock twice")
+            throw ZooKeeperError(.badArguments, path: member.path, message: "the same lock is named twice")
         }
         return try await Hold.acquire("locks", from: sessions, at: first.path, acl: acl, by: deadline, patience) {
             attempt throws(ZooKeeperError) -> Hold? in

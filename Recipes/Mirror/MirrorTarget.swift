@@ -119,7 +119,7 @@ package struct MirrorTarget {
                     if !settings.adopts, MirrorStatus(node.data ?? []) != nil {
                         throw MirrorRefusal(
                             "\(MirrorPlan.place(path, below: base)) is another mirror inside this copy; move it, "
-                                + "or say --adopt, which deletes it")
+                                + "or pass --adopt, which deletes it")
                     }
                     nodes[path] = node
                     next += names.map { path.appending($0.utf8) }

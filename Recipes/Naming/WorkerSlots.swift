@@ -150,7 +150,7 @@ public struct WorkerSlots: Sendable {
         by deadline: Deadline, _ patience: AttemptPatience, waits: Bool
     ) async throws(ZooKeeperError) -> WorkerSlot? {
         guard count > 0 else {
-            throw ZooKeeperError(.badArguments, path: path, message: "there must be at least one number")
+            throw ZooKeeperError(.badArguments, path: path, message: "the count of slots must be at least 1")
         }
         return try await Attempt.run(
             sessions, at: slotsPath, acl: acl, by: deadline, patience: patience, afterLoss: .beginsAnew

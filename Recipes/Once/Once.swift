@@ -120,7 +120,8 @@ public struct Once: Sendable {
     private func isRecord(_ node: Stat?) throws(ZooKeeperError) -> Bool {
         guard node?.isOnlyParent == true else { return node != nil }
         throw ZooKeeperError(
-            .dataInconsistency, path: donePath, message: "the node is in other use, and no record of work")
+            .dataInconsistency, path: donePath,
+            message: "the node belongs to another recipe; it does not record finished work")
     }
 
     private func isRecorded(_ source: any SessionSource, by deadline: Deadline) async throws(ZooKeeperError) -> Bool {

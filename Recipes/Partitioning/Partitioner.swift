@@ -91,7 +91,8 @@ public struct Partitioner: Sendable {
         // The assignment is JSON, whose readers may take names that look alike for one.
         guard !hasLookalikes else {
             throw ZooKeeperError(
-                .badArguments, path: path, message: "the names of two shares differ in their bytes only")
+                .badArguments, path: path, message: "the names of two shares differ only in their Unicode normalisation"
+            )
         }
         while true {
             // One session for members, election and shares: they are lost together.

@@ -130,7 +130,7 @@ extension QueueCore {
             guard error.code == .cancelled, expiry.isSet else { throw error }
             throw ZooKeeperError(
                 .operationTimeout, path: settings.path,
-                message: "no answer came in time; whether the servers have done it is not known")
+                message: "no answer came in time; the outcome is unknown")
         }
         throw ZooKeeperError(.cancelled, path: settings.path)
     }

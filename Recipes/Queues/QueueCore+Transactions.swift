@@ -4,7 +4,7 @@ import Synchronization
 
 /// Why a put or take does not go on with the next session.
 struct UnknownOutcome: Error, CustomStringConvertible {
-    var description: String { "a transaction without an answer: whether the servers have done it is not known" }
+    var description: String { "a transaction without an answer: the outcome is unknown" }
 }
 
 extension ZooKeeperClient {

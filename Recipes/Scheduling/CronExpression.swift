@@ -32,7 +32,7 @@ struct CronExpression: Hashable, Sendable {
         guard words.count == 5 || days.isWildcard || weekdays.isWildcard else {
             throw TimetableProblem("with seconds, either the day or the weekday must be * or ?")
         }
-        guard first(from: 0) != nil else { throw TimetableProblem("no such day ever comes") }
+        guard first(from: 0) != nil else { throw TimetableProblem("no date matches it") }
     }
 
     private static func spelledOut(_ text: String) throws(TimetableProblem) -> String {

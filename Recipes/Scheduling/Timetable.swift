@@ -68,7 +68,7 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
     public init(every interval: Duration) throws(ZooKeeperError) {
         let milliseconds = interval.wholeMilliseconds
         guard milliseconds >= 1 else {
-            throw ZooKeeperError(.badArguments, message: "the interval of a timetable is at least a millisecond")
+            throw ZooKeeperError(.badArguments, message: "the interval of a timetable must be at least a millisecond")
         }
         form = .interval(milliseconds: milliseconds)
         description = "@every " + (milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms")

@@ -189,7 +189,7 @@ public struct DistributedSemaphore: Sendable {
         let most = if case .fixed(let limit) = plan.limit { limit } else { Self.permitLimit }
         guard (1...Self.permitLimit).contains(permits), permits <= most else {
             throw ZooKeeperError(
-                .badArguments, path: plan.path, message: "\(permits) leases of at most \(most) cannot be had")
+                .badArguments, path: plan.path, message: "invalid number of leases: \(permits) (the limit is \(most))")
         }
         return try await Hold.acquire("semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience)
         {

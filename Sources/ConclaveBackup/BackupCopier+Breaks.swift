@@ -51,7 +51,7 @@ extension BackupCopier {
             var own = try ReplayedState(part, in: &folder, checksDigests: checksDigests)
             try own.replay(part, in: &folder) { $0.header.zxid <= common.zxid }
             guard own.zxid == common.zxid, own.tree.digest == common.tree.digest else {
-                throw foreign("its tree at \(common.zxid) is another one")
+                throw foreign("its tree at \(common.zxid) differs")
             }
         }
         catalog.parts.removeAll { $0.start > common.zxid }

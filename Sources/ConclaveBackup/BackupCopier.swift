@@ -128,7 +128,7 @@ package struct BackupCopier<D: Disk> {
         guard var state = state.take() else { preconditionFailure("a backup with parts has a state") }
         defer { self.state = state }
         let found = try source.seek(state.zxid)
-        if let found, state.contradicts(found) { throw foreign("its transaction \(state.zxid) is another one") }
+        if let found, state.contradicts(found) { throw foreign("its transaction \(state.zxid) differs") }
         reached = found?.header.zxid ?? .zero
         while let next = try source.next(after: state.zxid) {
             let end = state.zxid

@@ -50,7 +50,7 @@ package struct BackupFolder<D: Disk> {
 
     package mutating func catalog() throws(StorageError) -> BackupCatalog {
         guard let rows = try table(PathText.join(path, Self.catalogName), columns: BackupCatalog.columns) else {
-            throw StorageError(.missing, file: path, "this is no backup: it has no file \(Self.catalogName)")
+            throw StorageError(.missing, file: path, "this is not a backup: it has no file \(Self.catalogName)")
         }
         return BackupCatalog(rows: rows)
     }
@@ -138,7 +138,8 @@ package struct BackupFolder<D: Disk> {
         _ = try volume.read(file, at: part.logBytes, count: bytes.count, into: &found)
         guard found == bytes else {
             throw StorageError(
-                .corrupt, file: logPath(part), offset: part.logBytes, "read back other bytes than written")
+                .corrupt, file: logPath(part), offset: part.logBytes,
+                "verification failed: the bytes read back differ from those written")
         }
         part.logBytes += Int64(bytes.count)
     }

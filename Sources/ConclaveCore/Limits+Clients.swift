@@ -11,28 +11,28 @@ extension Limits {
 
     package static let clientUnreadEvents = Limit(
         "unread events of a persistent watch", 67_108_864, .bytes, setting: "maximumUnreadEventBytes",
-        beyond: "The watch ends with `throttled`, behind the events that came before.",
+        beyond: "The watch ends with `throttled`, after the events that came before.",
         reason: "Room for half a million events: each counts its path and 96 bytes.")
 
     package static let clientRequests = Limit(
         "calls that wait together", 100_000, .requests, setting: "maximumPendingRequests",
         beyond: "The call throws `throttled`, and nothing is sent.",
-        reason: "Whoever waits for answers before asking more never has so many.")
+        reason: "Back pressure for a program that sends without awaiting answers.")
 
     package static let clientOutput = Limit(
         "requests that wait to be sent", 67_108_864, .bytes,
         beyond: "The call throws `throttled`, and nothing is sent.",
-        reason: "A connection that takes nothing must not cost all memory.")
+        reason: "A stalled connection must not exhaust memory.")
 
     package static let credentials = Limit(
         "credentials of a session", 64, .items,
         beyond: "The call throws `throttled`, or `badArguments` when connecting.",
-        reason: "Each is proven again on every connection.")
+        reason: "Each is sent again on every connection.")
 
     package static let untoldEvents = Limit(
         "events that wait for a program's `instruments` or `onEvent`", 1_000, .items,
         beyond: "The oldest ones are lost.",
-        reason: "Whoever is slow to write a log must not cost all memory.")
+        reason: "A slow log handler must not exhaust memory.")
 
     /// In the order of the manual's page; the settings are options of `ZooKeeperClient`.
     package static let ofClients: [(title: String, limits: [Limit])] = [

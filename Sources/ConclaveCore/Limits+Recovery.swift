@@ -23,7 +23,7 @@ extension Limits {
 
     package static let epochTrail = Limit(
         "epochs whose beginning a server remembers", 64, .items,
-        beyond: "Two copies that have parted before them look alike.", reason: "They travel in one packet.")
+        beyond: "Copies that diverged before these epochs cannot be told apart.", reason: "They travel in one packet.")
 
     package static let backupCatalog = Limit(
         "catalog of a backup", 64 << 20, .bytes, beyond: "The backup cannot be opened. `--keep` removes old parts.",

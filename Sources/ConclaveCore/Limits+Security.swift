@@ -2,17 +2,17 @@ extension Limits {
     package static let handshakes = Limit(
         "TLS handshakes under way", 1_000, .connections,
         beyond: "Others wait unread. A handshake that has taken two seconds is ended to make room.",
-        reason: "Each takes memory before anybody knows who it is.")
+        reason: "Each takes memory before the peer is authenticated.")
 
     package static let handshakeTime = Limit(
         "TLS handshake, or login of a server", 10, .seconds,
         beyond: "The server closes the connection.",
-        reason: "Who is silent must not keep a connection.")
+        reason: "A silent peer must not keep a connection.")
 
     package static let kerberosLogins = Limit(
         "logins by Kerberos that wait", 1_000, .connections,
         beyond: "The server closes the connection, and the client comes again.",
-        reason: "Each has a token of up to 64 KiB, and one thread judges them.")
+        reason: "Each has a token of up to 64 KiB, and one thread verifies them.")
 
     package static let keyFile = Limit(
         "file with keys, certificates or passwords", 16_777_216, .bytes,

@@ -48,7 +48,7 @@ package enum Limits {
     package static let passedOver = Limit(
         "oversized request that is refused and skipped", 268_435_456, .bytes,
         beyond: "The server closes the connection.",
-        reason: "A length above this is no request, but bytes that are out of step.")
+        reason: "A larger length means a framing error, not a request.")
 
     package static let identities = Limit(
         "identities of a connection together", 262_144, .bytes,

@@ -64,11 +64,11 @@ final class KerberosContext {
         let step = try library.call(token) {
             functions.gss_accept_sec_context(&$0, &context, credential, &$1, nil, &client, nil, &$2, &granted, nil, nil)
         }
-        guard !step.goesOn else { throw SecurityError("Kerberos: the token is no ticket") }
+        guard !step.goesOn else { throw SecurityError("Kerberos: the token is not a ticket") }
         let name = try library.call { detail, _, output in functions.gss_display_name(&detail, client, &output, nil) }
         guard granted & Self.anonymous == 0, let principal = String(validating: name.bytes, as: UTF8.self),
             !principal.hasPrefix("WELLKNOWN/")
-        else { throw SecurityError("Kerberos: the ticket names nobody") }
+        else { throw SecurityError("Kerberos: the ticket names no principal") }
         return (principal, step.bytes)
     }
 

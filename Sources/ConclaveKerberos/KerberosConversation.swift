@@ -18,7 +18,7 @@ package struct KerberosService: Sendable {
         guard environment["KRB5RCACHENAME"] == nil, environment["KRB5RCACHETYPE"] == nil else { return nil }
         let folder = environment["KRB5RCACHEDIR"] ?? environment["TMPDIR"] ?? "/var/tmp"
         return FileDisk().obstacleToWriting(in: folder).map {
-            "Kerberos cannot write its replay cache in \(folder) (\($0)), so nobody gets in by it; set KRB5RCACHEDIR"
+            "Kerberos cannot write its replay cache in \(folder) (\($0)), so every Kerberos login fails; set KRB5RCACHEDIR"
         }
     }
 }

@@ -161,7 +161,7 @@ struct Member: Sendable {
             let isWanted = storage.isStopping ? isAtRest && snapshots.isWorthItAtTheEnd : snapshots.isWanted(now: now)
             // The logs show what is wrong with a tree, and a snapshot would hide it.
             guard isWanted, isTreeOnDisk, isLeading || !lineage.isWrong else { return nil }
-            if storage.isStopping { actions.log(.info, "writing a snapshot before the end, for a quick start") }
+            if storage.isStopping { actions.log(.info, "writing a snapshot before shutdown, for a quick restart") }
         }
         return server.withTree { snapshots.begin(&$0, &storage) }
     }
@@ -275,11 +275,11 @@ struct Member: Sendable {
         switch data.soundness {
         case .whole, .empty: break
         case .borrowed(let owner):
-            awaitHealing(.warning, "has the files of server \(owner)", or: "all voters are here, or ")
+            awaitHealing(.warning, "has the files of server \(owner)", or: "all voters are reachable, or ")
         case .blank: awaitHealing(.info, "has no data")
-        case .fetching: awaitHealing(.warning, "was stopped while it fetched its data")
+        case .fetching: awaitHealing(.warning, "was stopped while it was recovering its data")
         case .damaged(let error, _):
-            awaitHealing(.warning, "has found damage (data corruption): \(error.withoutAdvice)")
+            awaitHealing(.warning, "has detected data corruption: \(error.withoutAdvice)")
         }
     }
 
@@ -287,7 +287,7 @@ struct Member: Sendable {
     mutating func foundHistory() {
         updateLineage { [membership] in $0.mayHaveMet(membership.otherVoters) }
         become(.blank)
-        awaitHealing(.info, "has no data, and the ensemble has")
+        awaitHealing(.info, "has no data, but other servers do")
     }
 
     mutating func healed(_ how: String) {
@@ -345,7 +345,7 @@ struct Member: Sendable {
                 .warning, "log repair failed with the entries from other servers: \(error.withoutAdvice)")
         }
         for warning in data.recovered.warnings { actions.log(.warning, warning) }
-        let text = "log repaired: this server has mended its log; entries from other servers: \(healing.entryCount)"
+        let text = "has repaired its log; entries fetched from other servers: \(healing.entryCount)"
         actions.log(.info, text, .healed)
         (log.acceptedEpoch, log.currentEpoch) = (data.epochs.accepted, data.epochs.current)
         server.replace(tree)

@@ -332,7 +332,7 @@ package struct ReplicaMachine: Sendable {
             member.log.currentEpoch = epoch
             member.savedEpoch()
             if member.isHealing {
-                member.healed("has all its data")
+                member.healed("has recovered its data")
                 // The leader was lost meanwhile, and the election has begun without this server's vote.
                 if role.phase == .looking, member.candidacy.decision == nil { look() }
             }
@@ -348,7 +348,7 @@ package struct ReplicaMachine: Sendable {
             guard member.stored(report, serial: serial) else { return }
             member.log.mustReload = false
             if member.lineage.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
-                member.actions.log(.info, "has the tree of its leader", .healed)
+                member.actions.log(.info, "has replaced its tree with the leader's", .healed)
             }
             role.asLearner { $0.machine.snapshotWritten(now: now) }
         case .historyRead(let link, let proposals):

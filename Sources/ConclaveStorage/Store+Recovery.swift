@@ -201,7 +201,8 @@ extension Store {
                 .missing, file: directory.logs,
                 "transactions through \(confirmed) were confirmed (\(directory.confirmedPath)), but the history ends with "
                     + "\(end)",
-                advice: "Restore the newest logs; if they were cut on purpose, by another server, remove that file"
+                advice:
+                    "Restore the newest logs; if they were truncated on purpose, by another server, remove that file"
             )
         }
     }

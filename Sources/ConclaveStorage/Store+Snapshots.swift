@@ -112,7 +112,7 @@ extension Store {
                 guard isDropped else {
                     throw StorageError(
                         .corrupt, file: directory.snapshotPath(FileName.snapshot(writer.zxid)),
-                        "this snapshot was whole a moment ago and is not any more")
+                        "this snapshot has become corrupt since it was verified")
                 }
             }
             lastZxid = writer.zxid

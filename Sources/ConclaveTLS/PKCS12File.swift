@@ -27,7 +27,7 @@ struct PKCS12File {
             wrongKeyPassword = JavaKeyStore.otherKeyPassword
         }
         guard let parts = file.use({ library.PKCS12_unpack_authsafes($0) }) else {
-            throw SecurityError("it is a damaged PKCS12 file: \(library.takeReasons())")
+            throw SecurityError("it is a corrupt PKCS12 file: \(library.takeReasons())")
         }
         for part in library.take(stack: parts, free: library.PKCS7_free) {
             var stack = part.use { library.PKCS12_unpack_p7data($0) }

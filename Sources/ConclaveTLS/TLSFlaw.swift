@@ -85,7 +85,7 @@ private struct Survey {
             _ = try client.shake(Span(), records: &hello)
             _ = try server.shake(hello.span, records: &answer)
         } catch {
-            add(.noHandshake, "\(own) fits no allowed version and cipher suite, so nobody gets in: \(error)")
+            add(.noHandshake, "\(own) fits no allowed version and cipher suite, so every handshake fails: \(error)")
         }
     }
 
@@ -116,7 +116,7 @@ private struct Survey {
             let name = list.issuer.name
             add(
                 .noList(issuer: list.issuer.comparableName),
-                "the CRL of \(name) in \(path) has expired: no certificate of that CA gets in")
+                "the CRL of \(name) in \(path) has expired: all certificates of that CA are refused")
         }
         let issuers = trust.certificates.filter { certificate in
             certificate.isAuthority
@@ -125,7 +125,7 @@ private struct Survey {
         for bare in issuers.filter({ !revocations.hasList(of: $0) }).prefix(10) {
             add(
                 .noList(issuer: bare.asIssuer.comparableName),
-                "\(path) has no CRL with the signature of \(bare.subject): no certificate of that CA gets in")
+                "\(path) has no CRL with the signature of \(bare.subject): all certificates of that CA are refused")
         }
     }
 }

@@ -51,7 +51,9 @@ package final class SecureStream: Sendable {
     package func open(_ records: Span<UInt8>) throws(SecurityError) -> (bytes: [UInt8], hasEnded: Bool) {
         try shared.withLock { state throws(SecurityError) in
             let bytes = try state.engine.open(records, records: &state.replies)
-            guard state.replies.count <= Self.sliceBytes else { throw SecurityError("the peer asks too much of TLS") }
+            guard state.replies.count <= Self.sliceBytes else {
+                throw SecurityError("the peer sent too many TLS messages that need a reply")
+            }
             return (bytes, state.engine.hasEnded)
         }
     }

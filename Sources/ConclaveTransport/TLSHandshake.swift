@@ -124,7 +124,7 @@ package final class TLSHandshake {
         if case .dialling(let host, let port) = role, !hasHeard {
             return fail(SecurityError("\(host):\(port) does not speak TLS on this port, or takes no more connections"))
         }
-        if let engine { return fail(SecurityError("\(engine.peerName) left during the TLS handshake")) }
+        if let engine { return fail(SecurityError("\(engine.peerName) disconnected during the TLS handshake")) }
         guard let completion = release() else { return }
         socket.close()
         completion(.left)

@@ -174,7 +174,7 @@ struct BackupMishapTests {
             try files.createDirectory(atPath: new + "/1", withIntermediateDirectories: true)
             try files.createSymbolicLink(atPath: new + "/1/version-2", withDestinationPath: volume)
             let words = ["restore", scene.backup, new, "--servers", "1"]
-            #expect(await scene.tool.run(words).errors.contains("leads nowhere"))
+            #expect(await scene.tool.run(words).errors.contains("dangling symbolic link"))
             try files.createDirectory(atPath: volume + "/lost+found", withIntermediateDirectories: true)
             try PrivateFile.write("interrupted", to: volume + "/restoring.snapshot.5")
             #expect(await scene.tool.run(words).errors == "")

@@ -67,7 +67,7 @@ struct GatheringToolTests {
         while !watcher.output.text.contains("one") { await Task.yield() }
         await first.stop()
         for waiting in [consumer, watcher] {
-            while !waiting.errors.text.contains("going on when a server is there") { await Task.yield() }
+            while !waiting.errors.text.contains("resuming when a server is reachable") { await Task.yield() }
         }
         let second = try await ZooKeeperServer.start(configuration)
         #expect(await tool.run("queue", "put", "/q", "two").status == 0)

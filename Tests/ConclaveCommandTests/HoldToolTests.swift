@@ -71,7 +71,7 @@ struct HoldToolTests {
                 #expect(await other.run("revoke", words[1]) == .init(status: 0, output: "asked me\n", errors: ""))
                 let result = await running.value
                 #expect(result.status == 6)
-                #expect(result.errors.contains("\(words[1]) is asked for by somebody else; stopping sh"))
+                #expect(result.errors.contains("\(words[1]) is requested by another client; stopping sh"))
                 let nobody = await other.run("revoke", words[1])
                 #expect(nobody == .init(status: 1, output: "", errors: "conclave revoke: nobody holds \(words[1])\n"))
             }

@@ -115,9 +115,9 @@ struct OperatedToolTests {
             #expect(try FileManager.default.attributesOfItem(atPath: file.path)[.posixPermissions] as? Int == 0o640)
             let refused = await tool.run(
                 "config", "get", "/c", "--output", FileManager.default.temporaryDirectory.path())
-            #expect(refused.status == 1 && refused.errors.contains("no regular file"))
+            #expect(refused.status == 1 && refused.errors.contains("not a regular file"))
             file.remove()
-            #expect(await tool.run("config", "get", "/c", "--output", link.path).errors.contains("link to nothing"))
+            #expect(await tool.run("config", "get", "/c", "--output", link.path).errors.contains("dangling"))
             let shell = try ChildProcess(
                 [
                     "/bin/sh", "-c", #""$0" config get /c --output /dev/stdout >> "$1" 2>/dev/null"#,

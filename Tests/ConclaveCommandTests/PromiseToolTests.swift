@@ -107,7 +107,7 @@ struct PromiseToolTests {
         await first.stop()
         // Who is elected only hears that the term is lost.
         for tool in tools[1...] {
-            while !tool.errors.text.contains("going on when a server is there") { await Task.yield() }
+            while !tool.errors.text.contains("resuming when a server is reachable") { await Task.yield() }
         }
         let second = try await ZooKeeperServer.start(configuration)
         #expect(await console.run("commands", "publish", "/c", "two").status == 0)

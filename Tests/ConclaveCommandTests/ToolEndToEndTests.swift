@@ -173,7 +173,7 @@ struct ToolEndToEndTests {
             #expect(await tool.run("lock", "/l", "--", "sh", "-c", script) == .init(status: 7, output: "", errors: ""))
             #expect(await tool.run("elect", "/m", "--", "sh", "-c", "kill -9 $$").status == 137)
             let missing = await tool.run("lock", "/l", "--", "no-such-command")
-            #expect(missing.status == 127 && missing.errors.contains("not found along PATH"))
+            #expect(missing.status == 127 && missing.errors.contains("not found in PATH"))
             #expect(await tool.run("lock", "/l", "--", "/").status == 126)
             #expect(await tool.run("inspect", "/l").output == "/l: nobody holds, nobody waits\n")
         }
@@ -221,7 +221,7 @@ struct ToolEndToEndTests {
                 try await client.delete("/l/" + names[0])
                 let result = await running.value
                 #expect(result.status == 5)
-                #expect(result.errors.contains("/l is lost: the node that stood for the hold was removed"))
+                #expect(result.errors.contains("/l is lost: the holder's node was removed"))
             }
             await client.close()
         }

@@ -141,7 +141,7 @@ struct LineageTests {
         for id in ring.ids { ring.cut(id) }
         try rollBackMajority(of: &ring, to: old, writing: 7...20)
         #expect(ring.allServe(7...20) && keeps(ring.disk(3), 6, in: "conclave.replaced/1/log."))
-        #expect(ring.hasSaid(3, hasNewEpoch ? "has had another epoch 2" : "which its leader lacks"))
+        #expect(ring.hasSaid(3, hasNewEpoch ? "diverged from its leader in epoch 2" : "which its leader lacks"))
     }
 
     @Test("A follower that is only far behind sets nothing aside")

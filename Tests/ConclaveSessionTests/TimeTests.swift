@@ -221,7 +221,9 @@ import Testing
         #expect(
             talk.actions().completions == [
                 .complete(
-                    id, .failed(RequestFailure(.requestTimeout, wasSent: false, reason: "no connection came in time")))
+                    id,
+                    .failed(
+                        RequestFailure(.requestTimeout, wasSent: false, reason: "timed out waiting for a connection")))
             ])
     }
 

@@ -156,7 +156,7 @@ struct LiveHistoryTests {
             try Data("conclave-configuration 1 0 0 0 5 1\nwrong".utf8).write(to: URL(filePath: file))
             let damaged = SharedConfiguration<Limits>(client, at: live.path, options: options)
             #expect(damaged.lastKnownGood == nil)
-            #expect(damaged.backupProblem == "\(file): not a whole backup")
+            #expect(damaged.backupProblem == "\(file): incomplete or corrupt backup")
             let nowhere = SharedConfiguration<Limits>(
                 client, at: live.path, options: .init(backupFile: "/nonexistent-\(UUID().uuidString)/file"))
             try await nowhere.publish(Limits(rate: 3))

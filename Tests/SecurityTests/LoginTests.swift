@@ -50,7 +50,7 @@ struct LoginTests {
         }
         #expect(verdict(response.replacing(#"authzid="bob""#, with: "authzid=super")).contains("another user"))
         #expect(verdict(response.replacing("qop=auth", with: "qop=auth-conf")).contains("does not answer"))
-        #expect(verdict(response + ",username=eve").contains("not one of"))
+        #expect(verdict(response + ",username=eve").contains("malformed DIGEST-MD5"))
         let longest = response + String(repeating: " ", count: DigestMD5.tokenBytes - response.count)
         #expect(verdict(longest) == "" && verdict(longest + " ") != "")
         for bytes in mutations(of: Array(response.utf8)) {
@@ -103,10 +103,10 @@ struct LoginTests {
     @Test(
         "A mistake in a login file is named with its line and without the password",
         arguments: [
-            ("S { M required\n k=hush\n};", "line 2: the ; behind the last option"),
-            ("S { M required k=hush;\n}", "line 2: the ; behind the } of S"), ("# hush", "line 1: # begins no comment"),
+            ("S { M required\n k=hush\n};", "line 2: the ; after the last option"),
+            ("S { M required k=hush;\n}", "line 2: the ; after the } of S"), ("# hush", "line 1: comments begin with"),
             ("S { M needed k=hush; };", "required, requisite"), ("S { M required k=1hush; };", "needs quotes"),
-            ("S { M required k=\"hush\n\"; };", "a quote does not end"), ("/* hush", "a comment does not end"),
+            ("S { M required k=\"hush\n\"; };", "unterminated quoted string"), ("/* hush", "unterminated comment"),
             ("S { M required; }; S { M required; };", "given again"),
             ("S { M required k=\"${hush}\"; };", "environment"),
         ])

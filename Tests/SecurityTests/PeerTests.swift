@@ -112,7 +112,7 @@ struct PeerTests {
             configuration.onEvent = { heard.put($0) }
             servers.append(try await ZooKeeperServer.start(configuration))
         }
-        await heard.until(saying: "it calls itself server 3, but its certificate is not for 127.0.0.1")
+        await heard.until(saying: "it claims to be server 3, but its certificate is not for 127.0.0.1")
         for (server, wanted) in zip(servers, [ZooKeeperError.Code.ok, .nodeExists]) {
             await server.untilServing()
             let found = await code {

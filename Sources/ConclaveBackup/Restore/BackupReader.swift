@@ -108,7 +108,8 @@ package struct BackupReader<D: Disk> {
                     throw StorageError(
                         error.code, file: error.file, offset: error.offset,
                         error.message
-                            + ". The moment itself is whole, but not all later numbers are known (--skip-damage)")
+                            + ". The restore point itself is intact, but not all later numbers are known (--skip-damage)"
+                    )
                 }
                 report.damage.append(error)
             }

@@ -27,7 +27,7 @@ package struct RestoredDirectory: Sendable {
         var volume = Volume(disk: disk)
         let exists = try volume.exists(folder)
         if !exists, try volume.exists(path), try volume.list(path).contains(FileName.versionDirectory) {
-            throw StorageError(.layout, file: folder, "is a link that leads nowhere; make its folder, or mount it")
+            throw StorageError(.layout, file: folder, "is a dangling symbolic link; create its folder, or mount it")
         }
         if exists,
             let name = try volume.list(folder).last(where: {

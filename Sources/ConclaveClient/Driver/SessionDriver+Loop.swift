@@ -113,7 +113,7 @@ extension SessionDriver {
             let reason =
                 switch code {
                 case .noWatcher: "the watch was removed"
-                case .badArguments: "the path is too long for this server to arm the watch again"
+                case .badArguments: "the path is too long for this server to restore the watch"
                 default: code.explanation
                 }
             let failure = WatchFailure(code: code, reason: reason)

@@ -207,7 +207,7 @@ package final class SessionDriver: Sendable {
         _ submit: (inout DriverState, Instant) throws(RequestFailure) -> RequestID
     ) async -> RequestOutcome {
         guard !Task.isCancelled else {
-            return .failed(RequestFailure(.cancelled, wasSent: false, reason: "the task had been cancelled before"))
+            return .failed(RequestFailure(.cancelled, wasSent: false, reason: "the task was already cancelled"))
         }
         let now = runtime.sessionNow
         let submitted = state.withLock { state -> Submitted in

@@ -118,7 +118,7 @@ struct SubtreeDeletion {
                 guard error.code == .noNode else { throw error }
                 all.append([])
             case .data:
-                throw ZooKeeperError(.protocolViolation, path: parent, message: "deleteSubtree: another answer came")
+                throw ZooKeeperError(.protocolViolation, path: parent, message: "deleteSubtree: unexpected reply type")
             }
         }
         return all

@@ -87,7 +87,7 @@ extension ZooKeeperClient {
         case .children(let names): .children(names.sorted())
         case .failed(let code): .failed(ZooKeeperError(code, path: read.path, message: "read: \(code.explanation)"))
         case .created, .deleted, .dataSet, .checked:
-            .failed(ZooKeeperError(.protocolViolation, path: read.path, message: "read: another answer came"))
+            .failed(ZooKeeperError(.protocolViolation, path: read.path, message: "read: unexpected reply type"))
         }
     }
 }

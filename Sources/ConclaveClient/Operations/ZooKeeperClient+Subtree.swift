@@ -12,7 +12,7 @@ extension ZooKeeperClient {
             case .noParent:
                 guard let parent = next.parent, parent != .root, missing.count <= next.utf8.count else {
                     throw ZooKeeperError(
-                        .noNode, path: path, message: "ensurePath: a parent is missing and cannot be made")
+                        .noNode, path: path, message: "ensurePath: a parent is missing and cannot be created")
                 }
                 missing.append(parent)
             case .failed(let error): throw error

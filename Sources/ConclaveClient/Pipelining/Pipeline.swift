@@ -131,7 +131,7 @@ package struct Pipeline {
     package func send(_ urgency: Urgency = .now, ordered: (() -> Void) -> Void = { $0() }) async {
         await announce()
         guard !Task.isCancelled else {
-            let failure = RequestFailure(.cancelled, wasSent: false, reason: "the task had been cancelled before")
+            let failure = RequestFailure(.cancelled, wasSent: false, reason: "the task was already cancelled")
             return calls.forEach { $0.call.outcome.fire(.failed(failure)) }
         }
         ordered { driver.submit(calls) }

@@ -44,7 +44,7 @@ package enum HelpText {
         text += "\n" + style.bold("Exit status:") + "\n"
         text += columns(ExitCode.meanings.map { ($0.status, $0.meaning) }, width: width)
         text += "\n'\(tool) COMMAND --help' explains a command; '\(tool) --version' prints the version.\n"
-        text += "Options may also stand before COMMAND. The tool reads none after --.\n"
+        text += "Options may also come before COMMAND. The tool reads none after --.\n"
         return text
     }
 

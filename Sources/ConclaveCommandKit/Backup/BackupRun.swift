@@ -112,7 +112,8 @@ struct BackupRun {
     private var doubt: ToolFailure? {
         guard let witness, !backup.isCurrent else { return nil }
         guard let latest = witness.latest else {
-            return ToolFailure("\(witness.servers) has not told yet what is committed", status: ExitCode.unreachable)
+            return ToolFailure(
+                "\(witness.servers) has not yet confirmed what is committed", status: ExitCode.unreachable)
         }
         guard case .failure(let error) = latest else {
             return ToolFailure(

@@ -92,6 +92,6 @@ package struct Restore {
     private static func unrecordable(_ error: StorageError) -> StorageError {
         StorageError(
             error.code, file: error.file,
-            "\(error.finding); a restore notes its numbers in the backup, unless you say --read-only")
+            "\(error.finding); a restore notes its numbers in the backup, unless you pass --read-only")
     }
 }

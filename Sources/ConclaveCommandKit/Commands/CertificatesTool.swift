@@ -19,14 +19,14 @@ package enum CertificatesTool: ToolCommand {
     package static let specification = CommandSpecification(
         "certificates", summary: "create a CA, and issue and revoke certificates for TLS", usage: "DIRECTORY [OPTIONS]",
         details: """
-            For tests and small installations. Needs OpenSSL's library. The first call makes an authority for ten years: \
-            ca.pem is for every server and client, ca-key.pem is for nobody, because who has it can make certificates.
+            For tests and small installations. Needs OpenSSL's library. The first call creates a CA for ten years: \
+            ca.pem is for every server and client, ca-key.pem must stay secret, because it can sign certificates.
 
             Each other file contains a key and its certificate, and only you can read it. A file that exists is replaced: \
             that renews it. Without --host, --client and --revoke they are server-localhost.pem and client-admin.pem.
 
-            ca-crl.pem has the authority and its revocation list (CRL): the trust store for servers with ssl.crl=true. \
-            Renewing revokes nothing, and --revoke needs the old file. In one call it comes first.
+            ca-crl.pem has the CA and its revocation list (CRL): the trust store for servers with ssl.crl=true. \
+            Renewing revokes nothing, and --revoke needs the old file. In one call, revocation comes before renewal.
 
               conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
               conclave certificates keys --revoke keys/client-shop.pem --client shop
@@ -58,7 +58,7 @@ package enum CertificatesTool: ToolCommand {
             context.console.line("\(CertificateFolder.authorityFile(in: folder.path)): its key; give it to nobody")
         }
         if folder.lacksList {
-            let text = "\(CertificateFolder.listFile(in: path)) is made anew; it lacks what an earlier one has revoked"
+            let text = "\(CertificateFolder.listFile(in: path)) is re-created; it lacks what an earlier one has revoked"
             context.console.errorLine(context.console.errorStyle.yellow("warning: ") + text)
         }
         if let (certificates, count) = try folder.revoke(revoked), !certificates.isEmpty {

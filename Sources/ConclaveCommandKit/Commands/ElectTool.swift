@@ -11,7 +11,7 @@ package enum ElectTool: ToolCommand {
         "elect", summary: "leader election: run a command while this process is the leader",
         usage: "PATH [OPTIONS] -- COMMAND …",
         details: """
-            Waits until this process is elected at PATH, then runs COMMAND. Ends with the status of COMMAND. If the mastership \
+            Waits until this process is elected at PATH, then runs COMMAND. Ends with the status of COMMAND. If the leadership \
             is lost while COMMAND runs, COMMAND gets SIGTERM, and SIGKILL after the grace time. Then this process ends. With \
             --repeat it competes again, also after an outage of any length.
 
@@ -19,7 +19,7 @@ package enum ElectTool: ToolCommand {
 
             \(LockTool.cutOff)
 
-            COMMAND finds the number of its term in CONCLAVE_FENCING_TOKEN: each new master gets a higher one. PATH is in \
+            COMMAND finds the number of its term in CONCLAVE_FENCING_TOKEN: each new leader gets a higher one. PATH is in \
             CONCLAVE_LOCK_PATH. The candidates are those of MasterElection and of Curator's LeaderLatch.
 
               conclave elect /masters/billing --repeat -- ./billing --node 7
@@ -74,13 +74,13 @@ package enum ElectTool: ToolCommand {
     ) async throws -> LeadershipTerm {
         let election = MasterElection(client, at: path, identity: LockTool.identity(arguments))
         let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: arguments.has(LockTool.quiet))
-        try await HeldAbove.check(path, "mastership", context) { try await election.candidates() }
+        try await HeldAbove.check(path, "leadership", context) { try await election.candidates() }
         do {
             return try await line.during({ try await election.campaign(timeout: limit) }) {
                 try await election.candidates()
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-            throw await LockTool.notAcquired(path, "mastership", Contenders(client, at: path))
+            throw await LockTool.notAcquired(path, "leadership", Contenders(client, at: path))
         }
     }
 }

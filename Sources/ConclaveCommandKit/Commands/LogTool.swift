@@ -16,7 +16,7 @@ package enum LogTool: ToolCommand {
             Prints a line for each transaction: zxid, time, session, cxid and what it has changed. FILE is a transaction log \
             of Conclave or of Apache ZooKeeper (version-2/log.…). It is not changed.
 
-            An unfinished write at the end of a log does not count as damage: a server removes it when it starts.
+            An unfinished write at the end of a log does not count as corruption: a server removes it when it starts.
             """,
         options: [verbose, quiet, json], arguments: 1...1, offers: .files,
         statuses: [(ExitCode.failed, "the log is corrupt or cannot be read")])

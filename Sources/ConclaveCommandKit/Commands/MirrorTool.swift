@@ -16,7 +16,8 @@ package enum MirrorTool: ToolCommand {
             "replace the copy if INTO mirrors other paths or another source, or has nodes that new credentials cannot read"
     )
     static let compareEvery = OptionSpecification(
-        "--compare-every", value: "TIME", help: "read both sides wholly, which finds changed permissions (default: 1m)")
+        "--compare-every", value: "TIME",
+        help: "compare both sides in full, which finds changed permissions (default: 1m)")
     static let maximumSize = OptionSpecification(
         "--max-size", value: "MIB", help: "end if the subtrees are larger; they are kept in memory (default: 256)")
     static let status = OptionSpecification("--status", help: "only tell how far behind the copy at INTO is")

@@ -16,7 +16,7 @@ package enum OnceTool: ToolCommand {
               conclave once /migrations/v42 -- ./migrate.sh && exec ./serve
 
             If COMMAND fails, gets a signal through this process or loses its turn, nothing is recorded: this call ends with \
-            another status, and the next one tries. So COMMAND must bear being begun again. Delete PATH/done to have it run again.
+            another status, and the next one tries. So COMMAND must be safe to run again. Delete PATH/done to have it run again.
 
             \(LockTool.jobs)
 

@@ -34,7 +34,7 @@ package enum QuorumTool: ToolCommand {
             The client port of server N is the base port plus N - 1. Each server needs two more ports, \
             \(QuorumPlan.quorumOffset) and \(QuorumPlan.electionOffset) above its client port.
 
-            To see a server die and come back, take the number of a process from the output:
+            To see a server die and come back, take a process id from the output:
               conclave quorum --restart
               kill -9 PROCESS
             """,

@@ -14,7 +14,8 @@ package enum RestoreTool: ToolCommand {
         "--servers", value: "COUNT|IDS", help: "make an ensemble: DIRECTORY/1 to DIRECTORY/COUNT, or ids such as 1,2,5")
     static let ids = OptionSpecification(
         "--ids", value: "PATH", repeats: true,
-        help: "counters at and below PATH give out ids in blocks and move on; \"none\" if all counters go back")
+        help: "counters at and below PATH give out ids in blocks and must not go back; \"none\" if all counters go back"
+    )
     static let margin = OptionSpecification(
         "--margin", value: "COUNT",
         help:
@@ -26,7 +27,8 @@ package enum RestoreTool: ToolCommand {
     static let skipDamage = OptionSpecification(
         "--skip-damage", help: "skip corrupt files after the restore point; --margin has to cover their numbers")
     static let readOnly = OptionSpecification(
-        "--read-only", help: "do not note the numbers in BACKUP; the next restore from it has to be told")
+        "--read-only",
+        help: "do not record high-water marks in BACKUP; the next restore from it needs --above and --margin")
     static let dryRun = OptionSpecification(
         "--dry-run", short: "-n", help: "tell what would be restored; write nothing")
 
@@ -94,7 +96,7 @@ package enum RestoreTool: ToolCommand {
         guard isDecided || report.otherCounters.isEmpty else {
             throw ToolFailure(
                 "these nodes look like counters: \(text(report.otherCounters, limit: pathLimit))\n"
-                    + "name those that give out ids with --ids PATH, or say --ids none; nothing was written")
+                    + "name those that give out ids with --ids PATH, or pass --ids none; nothing was written")
         }
         let found = Set((report.raisedCounters + report.notAdded).flatMap { sequence(first: $0, next: \.parent) })
         for path in order.idPaths where !found.contains(path) {
@@ -139,7 +141,9 @@ package enum RestoreTool: ToolCommand {
         }
         order.idPaths = arguments.texts(ids).filter { $0 != "none" }.map { NodePath($0) }
         for path in order.idPaths {
-            if let violation = path.violation { throw UsageError("--ids \"\(path)\" is no path: \(violation)") }
+            if let violation = path.violation {
+                throw UsageError("--ids \"\(path)\" is not a valid path: \(violation)")
+            }
         }
         return order
     }

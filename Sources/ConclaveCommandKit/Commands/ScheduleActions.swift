@@ -115,7 +115,7 @@ enum ScheduleActions {
                 console.errorLine("\(Tool.name) schedule: nobody is on duty; the run waits for a scheduler")
             }
         } else if !status.isControlled, action != "resume" {
-            throw ToolFailure("it is noted, but the scheduler on duty is of an earlier release and does not heed it")
+            throw ToolFailure("it is noted, but the scheduler on duty is of an earlier release and ignores it")
         }
         return ExitCode.success
     }

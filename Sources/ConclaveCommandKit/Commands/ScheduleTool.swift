@@ -18,7 +18,7 @@ package enum ScheduleTool: ToolCommand {
         help: "times that come while COMMAND runs: delay them (default) or skip them")
     static let attempts = OptionSpecification(
         "--attempts", value: "NUMBER",
-        help: "begin a due time up to this often if its host dies or is stopped meanwhile (default: 1)")
+        help: "start a run up to this many times if its host dies or is stopped meanwhile (default: 1)")
     static let timeLimit = OptionSpecification("--time-limit", value: "TIME", help: StepCommand.timeLimitHelp)
     static let drain = OptionSpecification(
         "--drain", value: "TIME",
@@ -42,7 +42,7 @@ package enum ScheduleTool: ToolCommand {
             when it is gone. Goes on after failures of COMMAND and after outages, until a signal ends it.
 
             TIMES is a cron expression in quotes: minute, hour, day, month and weekday, with seconds in front if there are six. \
-            CRON_TZ=ZONE may stand before it. It may also be a short form such as @daily, or an interval. Intervals count from \
+            CRON_TZ=ZONE may precede it. It may also be a short form such as @daily, or an interval. Intervals count from \
             1970, so '@every 7d' means Thursdays at 0:00 UTC.
               conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin --time-limit 2h -- ./nightly.sh
               conclave schedule '@every 90s' /jobs/poll -- ./poll.sh

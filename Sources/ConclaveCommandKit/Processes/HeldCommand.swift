@@ -69,7 +69,7 @@ package struct HeldCommand: Sendable {
             switch self {
             case .lost(let loss): "is lost: \(loss)"
             case .overdue: "is lost: no server confirmed the session in time"
-            case .revoked: "is asked for by somebody else"
+            case .revoked: "is requested by another client"
             }
         }
     }

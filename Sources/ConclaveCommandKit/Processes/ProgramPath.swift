@@ -30,7 +30,7 @@ enum ProgramPath {
             found = found ?? candidate
         }
         guard let found else {
-            throw ToolFailure("cannot run \(text): not found along PATH", status: ExitCode.commandNotFound)
+            throw ToolFailure("cannot run \(text): not found in PATH", status: ExitCode.commandNotFound)
         }
         throw ToolFailure(
             "cannot run \(String(decoding: found, as: UTF8.self)): it is not executable", status: ExitCode.notExecutable

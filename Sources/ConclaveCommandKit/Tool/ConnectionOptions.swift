@@ -23,7 +23,7 @@ package enum ConnectionOptions {
         help: "use mutual TLS with this client certificate (default: $CONCLAVE_TLS_CERT)")
     static let tlsKey = OptionSpecification(
         "--tls-key", value: "FILE", offers: .files,
-        help: "its key, if that is in another file (default: $CONCLAVE_TLS_KEY); $CONCLAVE_TLS_PASSWORD opens it")
+        help: "its key, if that is in another file (default: $CONCLAVE_TLS_KEY); $CONCLAVE_TLS_PASSWORD decrypts it")
     static let defaultACL = OptionSpecification(
         "--default-acl", value: "LIST",
         help: "ACL of new nodes (default: $CONCLAVE_DEFAULT_ACL, or else only this identity, if there is one)")
@@ -107,7 +107,9 @@ package enum ConnectionOptions {
                 error.code.isOutage || error.code == .closed || error.code == .holdLost
             else { throw failure.error }
             try Task.checkCancellation()
-            if !isAway { context.console.errorLine("\(Tool.name): \(error.message); going on when a server is there") }
+            if !isAway {
+                context.console.errorLine("\(Tool.name): \(error.message); resuming when a server is reachable")
+            }
             isAway = true
             // Each attempt tries all servers for some seconds by itself.
             return .seconds(1)

@@ -36,7 +36,7 @@ struct ServiceClient: ClientInstruments {
         switch event.kind {
         case .waiting: say("stands by: another session is on duty")
         case .granted: say("is on duty")
-        case .lost: warn("has lost its duty: \(event.reason ?? ""); going on when a server is there")
+        case .lost: warn("has lost its duty: \(event.reason ?? ""); resuming when a server is reachable")
         case .skipped: warn("due times were skipped: \(event.reason ?? "")")
         case .failed, .differs: warn(event.reason ?? "")
         default: break

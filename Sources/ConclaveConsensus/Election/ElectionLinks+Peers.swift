@@ -101,7 +101,7 @@ extension ElectionLinks {
             isSound = false
         }
         guard !isSound else { return }
-        refuse(link, "server \(server) sent an election message of an impossible length", now: now)
+        refuse(link, "server \(server) sent an election message with an invalid length", now: now)
         open.remove(at: place)
         guard let index = index(of: server), peers[index].link == link else { return }
         lost(index, now: now)

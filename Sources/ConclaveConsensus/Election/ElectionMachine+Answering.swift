@@ -60,7 +60,7 @@ extension ElectionMachine {
             !notification.configuration.isEmpty, isVoter(server) || configuration.member(server) != nil
         else { return false }
         guard let text = String(validating: notification.configuration, as: UTF8.self) else {
-            actions.append(.note(ServerEvent(.warning, "server \(server) sent a configuration that is no text")))
+            actions.append(.note(ServerEvent(.warning, "server \(server) sent a configuration that is not valid text")))
             return false
         }
         do {

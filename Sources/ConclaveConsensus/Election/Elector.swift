@@ -169,7 +169,7 @@ package struct Elector: Sendable {
         switch action {
         case .dial(let server, let addresses): actions.append(.link(.dial(.election, server, addresses)))
         case .send(let link, let bytes): actions.append(.link(.send(link, bytes)))
-        case .close(let link): actions.append(.link(.close(link, "no votes go there any more")))
+        case .close(let link): actions.append(.link(.close(link, "the election connection is not used any more")))
         case .message(let notification, let server): machine.received(notification, from: server, now: now)
         case .repair(let message, let server):
             // Its zxids stand for other transactions.

@@ -30,7 +30,7 @@ extension LearnerMachine {
         do throws(DecodingError) {
             let proposal = try Proposal(body: body)
             guard proposal.zxid == zxid else {
-                end("server \(leader) sent transaction \(proposal.zxid) under the number \(zxid)")
+                end("server \(leader) sent transaction \(proposal.zxid) in a packet with zxid \(zxid)")
                 return nil
             }
             return proposal

@@ -13,7 +13,7 @@ extension LearnerMachine {
         watch.received(now: now)
         process(now: now)
         if packets.pendingBytes > Self.maximumWaitingBytes || backlog.uncommittedBytes > Self.maximumWaitingBytes {
-            end("server \(leader) sent more than can be kept waiting")
+            end("server \(leader) sent more data than this server can buffer")
         }
     }
 
@@ -38,7 +38,7 @@ extension LearnerMachine {
                     step.count(bytes: max(packet.data?.count ?? 0, uncommitted - backlog.uncommittedBytes))
                 }
             } catch {
-                return end("server \(leader) sent what is no packet: \(error)")
+                return end("server \(leader) sent a malformed packet: \(error)")
             }
         }
     }
@@ -128,7 +128,7 @@ extension LearnerMachine {
 
     private mutating func receivedRevalidation(_ packet: QuorumPacket) {
         guard let answer = try? RevalidationAnswer(packet.data) else {
-            return end("server \(leader) sent an answer about a session that cannot be read")
+            return end("server \(leader) sent a malformed session revalidation reply")
         }
         actions.append(.revalidated(answer.session, answer.isValid))
     }

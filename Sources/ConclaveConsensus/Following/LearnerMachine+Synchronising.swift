@@ -21,7 +21,7 @@ extension LearnerMachine {
         switch packet.kind {
         case .diff:
             guard zxid >= lastZxid, lastZxid >= .zero else {
-                return end("server \(leader) sent a DIFF to \(zxid), which does not go on from \(lastZxid)")
+                return end("server \(leader) sent a DIFF to \(zxid), which does not continue from \(lastZxid)")
             }
             note(.info, "server \(leader) sends what is missing from \(lastZxid) to \(zxid)")
             phase = .synchronising(through: zxid)
@@ -185,7 +185,7 @@ extension LearnerMachine {
         case .serving where claim != nil: return
         // The reference takes no notice either.
         case .serving: return note(.warning, "server \(leader) sent UPTODATE again")
-        default: return end("server \(leader) sent UPTODATE without being told that its history is durable here")
+        default: return end("server \(leader) sent UPTODATE before this server acknowledged NEWLEADER")
         }
         if let reason = membership.adoptAnnounced(into: &actions) { return end(reason) }
         phase = .serving

@@ -59,7 +59,7 @@ package struct OwnHistory: Sendable {
         }
         guard end.counter != 0 else { return nil }
         if let theirs = offer?.trail, let twin = trail.twinEpoch(in: theirs, through: end) {
-            return .everything("has had another epoch \(twin) than its leader")
+            return .everything("has diverged from its leader in epoch \(twin)")
         }
         guard opening.kind != .diff else { return nil }
         let fork = offer?.shared ?? offer?.trail.fork(before: end)

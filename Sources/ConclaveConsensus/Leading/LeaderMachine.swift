@@ -90,7 +90,7 @@ package struct LeaderMachine: Sendable {
         nextPass = now.advanced(byMilliseconds: options.tickMilliseconds / 2)
         if let lastSeen, lastSeen.version > configuration.version { quorum.propose(lastSeen, at: .zero) }
         if acceptedEpoch >= Self.lastEpoch {
-            stepDown("epoch \(acceptedEpoch) is the last there is")
+            stepDown("epoch \(acceptedEpoch) is the highest possible epoch")
         } else {
             chooseEpoch()
         }

@@ -150,7 +150,7 @@ struct LearnerStream: Sendable {
                 // The begin of an epoch is no transaction: in front of it there is nothing more.
                 release(source, &actions)
             } else {
-                close(.historyLost("the logs behind \(sync.after) cannot be read any more"), into: &actions)
+                close(.historyLost("the logs after \(sync.after) cannot be read any more"), into: &actions)
             }
             return false
         }
@@ -171,7 +171,7 @@ struct LearnerStream: Sendable {
         // The tree of a new leader may stand at the begin of an earlier epoch in which nothing was written.
         let zxid = zxid.counter == 0 ? min(zxid, source.lastCommitted) : zxid
         guard zxid == source.lastCommitted || (zxid >= source.history.floor && zxid <= source.history.last) else {
-            return close(.historyLost("nothing is known of what follows a snapshot at \(zxid)"), into: &actions)
+            return close(.historyLost("no transactions are available after the snapshot at \(zxid)"), into: &actions)
         }
         open(.snapshot, zxid, source, &actions)
         (gate, sentThrough, deadline) = (.streamingSnapshot, zxid, source.deadline)

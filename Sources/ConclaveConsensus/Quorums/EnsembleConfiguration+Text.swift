@@ -80,7 +80,8 @@ extension EnsembleConfiguration {
                 }
                 version = Int64(bitPattern: bits)
             } else {
-                throw .malformed("only server., group., weight. and version may stand here, not \"\(key.prefix(100))\"")
+                throw .malformed(
+                    "only server., group., weight. and version are allowed here, not \"\(key.prefix(100))\"")
             }
         }
 

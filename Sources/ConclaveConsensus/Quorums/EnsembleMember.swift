@@ -122,7 +122,7 @@ extension EnsembleMember {
         guard let close = text.firstIndex(of: "]") else { throw .malformed("a closing bracket is missing") }
         let host = String(text[text.index(after: text.startIndex)..<close])
         let rest = text[text.index(after: close)...]
-        guard rest.first == ":" else { throw .malformed("after the closing bracket stands a colon and a port") }
+        guard rest.first == ":" else { throw .malformed("expected a colon and a port after the closing bracket") }
         return [host] + rest.dropFirst().split(separator: ":", omittingEmptySubsequences: false).map(String.init)
     }
 

@@ -119,14 +119,14 @@ extension Reconfiguration {
         }
         var members = old.members
         for text in try Self.list(leaving) {
-            guard let id = Int64(text) else { throw .malformed("\"\(text.prefix(100))\" is no id of a server") }
+            guard let id = Int64(text) else { throw .malformed("\"\(text.prefix(100))\" is not a server id") }
             members.removeAll { $0.id.rawValue == id }
         }
         for text in try Self.list(joining) {
             let member = try Self.joiner(text)
             guard member.clientPort != nil || !needsClientPorts else {
                 throw .malformed(
-                    "server \(member.id): a server that joins has three ports, the third for clients behind a semicolon"
+                    "server \(member.id): a server that joins has three ports, the third for clients after a semicolon"
                 )
             }
             members.removeAll { $0.id == member.id }
@@ -161,7 +161,7 @@ extension Reconfiguration {
             throw .malformed("a server that joins looks like server.N=HOST:2888:3888;2181")
         }
         let number = parts[0].split(separator: ".", omittingEmptySubsequences: false).last ?? ""
-        guard let id = Int64(number) else { throw .malformed("\"\(number.prefix(100))\" is no id of a server") }
+        guard let id = Int64(number) else { throw .malformed("\"\(number.prefix(100))\" is not a server id") }
         return try EnsembleMember(id: ServerID(rawValue: id), specification: parts[1])
     }
 
@@ -178,7 +178,7 @@ extension EnsembleConfiguration {
     package func requireWeights() throws(EnsembleConfigurationError) {
         for group in groups {
             for member in group.members where !weights.contains(where: { $0.server == member }) {
-                throw .malformed("group.\(group.id) names server \(member), which is no voter and has no weight")
+                throw .malformed("group.\(group.id) names server \(member), which is not a voter and has no weight")
             }
         }
     }

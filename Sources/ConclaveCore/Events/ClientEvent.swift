@@ -74,7 +74,7 @@ extension ClientEvent: CustomStringConvertible {
         let sentence =
             switch kind {
             case .connecting: "connecting to \(server)"
-            case .attemptFailed: "\(server) gave no session"
+            case .attemptFailed: "could not establish a session with \(server)"
             case .connected: "connected to \(server), \(session)"
             case .reconnected: "connected to \(server) again, \(session)"
             case .readOnly: "connected to \(server), which is read-only, \(session)"

@@ -35,11 +35,11 @@ package struct JavaKeyStore {
         hasPassword = password != nil
         let body = Array(bytes.dropLast(Self.hashBytes))
         var reader = ByteReader(body)
-        do { try readEntries(&reader) } catch { throw SecurityError("it is a damaged JKS file") }
+        do { try readEntries(&reader) } catch { throw SecurityError("it is a corrupt JKS file") }
         let checksum = SHA1.hash(self.password + Array("Mighty Aphrodite".utf8) + body)
         guard hasPassword, !checksum.isSameSecret(as: bytes.suffix(Self.hashBytes)) else { return }
         guard entries.contains(where: { (try? privateKey(of: $0)) != nil }) else { throw Self.wrongPassword }
-        throw SecurityError("the password opens its key, but the store has another one, or is damaged")
+        throw SecurityError("the password opens its key, but the store has another one, or is corrupt")
     }
 
     /// In PKCS8. Stored as `salt (20) | key XOR stream | check (20)`.
@@ -78,7 +78,7 @@ package struct JavaKeyStore {
             if kind == 2 { trusted += certificates }
             if let key { entries.append(Entry(chain: certificates, protectedKey: key)) }
         }
-        guard reader.isAtEnd else { throw .invalid("bytes behind the entries") }
+        guard reader.isAtEnd else { throw .invalid("bytes after the entries") }
     }
 
     private static func skipText(_ reader: inout ByteReader) throws(DecodingError) {

@@ -121,7 +121,7 @@ package struct DigestMD5: Sendable {
 
     /// Reads `key=value,key="value"`.
     private static func fields(_ token: [UInt8]) throws(SecurityError) -> [String: String] {
-        let malformed = SecurityError("the token is not one of DIGEST-MD5")
+        let malformed = SecurityError("malformed DIGEST-MD5 token")
         guard token.count <= tokenBytes else { throw malformed }
         var (fields, rest) = ([String: String](), token[...])
         while true {

@@ -28,7 +28,7 @@ package struct LoginFile: Sendable {
                 let module = try Self.entry(&scanner, into: &options, used?.contains(name) == false ? nil : environment)
                 if module.hasSuffix("Krb5LoginModule") { kerberosSections.insert(name) }
             }
-            guard try scanner.takes(";") else { throw scanner.error("the ; behind the } of \(name) is missing") }
+            guard try scanner.takes(";") else { throw scanner.error("the ; after the } of \(name) is missing") }
             sections[name] = options
         }
     }
@@ -73,7 +73,7 @@ package struct LoginFile: Sendable {
             throw scanner.error("an entry must begin with a class and required, requisite, sufficient or optional")
         }
         while try !scanner.takes(";") {
-            let missing = scanner.error("the ; behind the last option is missing")
+            let missing = scanner.error("the ; after the last option is missing")
             guard case .word(let key) = try scanner.next() else { throw missing }
             guard try scanner.takes("="), case .word(let value) = try scanner.next() else {
                 throw scanner.error("an option must look like key=\"value\"")

@@ -29,7 +29,7 @@ struct LoginScanner {
         guard let first = rest.first else { return nil }
         if "{};=".unicodeScalars.contains(first) { return .mark(rest.removeFirst()) }
         if first == "\"" { return .word(try quoted()) }
-        guard first != "#" else { throw error("# begins no comment here; // does") }
+        guard first != "#" else { throw error("comments begin with //, not with #") }
         guard Self.isPlain(first) else { throw error("a value with such characters needs quotes") }
         let word = rest.prefix { Self.isPlain($0) || "0"..."9" ~= $0 }
         rest.removeFirst(word.count)
@@ -51,7 +51,7 @@ struct LoginScanner {
             guard let meant = scalar == "\\" ? escaped() : scalar else { break }
             text.append(meant)
         }
-        throw error("a quote does not end in its line")
+        throw error("unterminated quoted string")
     }
 
     /// What stands behind a backslash: an octal code up to 377, a letter of C, or a character for itself.
@@ -71,7 +71,7 @@ struct LoginScanner {
                 skipped = rest.prefix { !Self.endsLine($0) }
             } else if rest.starts(with: "/*".unicodeScalars) {
                 guard let end = rest.dropFirst(2).firstRange(of: "*/".unicodeScalars) else {
-                    throw error("a comment does not end")
+                    throw error("unterminated comment")
                 }
                 skipped = rest[..<end.upperBound]
             }

@@ -133,7 +133,7 @@ struct Authenticator: Sendable {
         guard !hasWarnedOfPassword, !connections[slot].credentials.isEncrypted, !isLocal else { return }
         hasWarnedOfPassword = true
         connections.log(
-            .warning, "\(address) has sent a password of the scheme digest without TLS; this is said only once")
+            .warning, "\(address) has sent a password of the scheme digest without TLS; this is logged only once")
     }
 
     // MARK: SASL
@@ -165,7 +165,7 @@ struct Authenticator: Sendable {
             } catch {
                 failLogin(request, error.description, &connections)
             }
-        case .judging, .over: failLogin(request, "a connection has one attempt", &connections)
+        case .judging, .over: failLogin(request, "only one login attempt is allowed per connection", &connections)
         }
     }
 
@@ -183,7 +183,7 @@ struct Authenticator: Sendable {
         case .accepted(let user): logIn(request, as: user, nil, &connections)
         case .failed(let reason), .outage(let reason): failLogin(request, reason, &connections)
         // Without a refusal, which would end the client's session: it connects again.
-        case .busy: connections.close(slot, .badRequest("too many logins wait"))
+        case .busy: connections.close(slot, .badRequest("too many pending logins"))
         }
     }
 
@@ -285,7 +285,7 @@ struct Authenticator: Sendable {
         let refuses = options.access.openNodes == .refuse
         if openNodeLines.allows(now: connections.now) {
             let peer = connections[request.slot].peer
-            let text = "open ACL: \(peer) gives everybody more than reading on \(path.description.prefix(200))"
+            let text = "open ACL: \(peer) gives everybody more than read permission on \(path.description.prefix(200))"
             connections.log(.warning, refuses ? "refused: \(text) (conclave.openNodes)" : text, .nodeOpen)
         }
         guard refuses else { return false }

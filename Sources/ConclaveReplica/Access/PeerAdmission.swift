@@ -20,7 +20,7 @@ package struct PeerAdmission: Sendable {
         let hosts = (listed.isEmpty ? members : listed).flatMap(\.addresses).map(\.host)
         if hosts.contains(where: isCertified) { return nil }
         let who = listed.isEmpty ? "server \(server), which is not listed yet, and" : "server \(server), but"
-        return "it calls itself \(who) its certificate is not for "
+        return "it claims to be \(who) its certificate is not for "
             + Set(hosts).sorted().joined(separator: " or ")
     }
 }

@@ -17,7 +17,7 @@ struct EarlyLinks: Sendable {
         if links.count >= Self.linkLimit {
             // Servers say at once who they are: who is silent makes room.
             let leaving = links.remove(at: links.firstIndex { $0.bytes.isEmpty } ?? 0)
-            actions.append(.link(.close(leaving.link, "too many before the election has ended")))
+            actions.append(.link(.close(leaving.link, "too many connections during the election")))
         }
         links.append((link, []))
     }
@@ -26,7 +26,7 @@ struct EarlyLinks: Sendable {
         guard let index = links.firstIndex(where: { $0.link == link }) else { return }
         guard links[index].bytes.count + bytes.count <= Self.byteLimit else {
             links.remove(at: index)
-            return actions.append(.link(.close(link, "too much before the election has ended")))
+            return actions.append(.link(.close(link, "too much data during the election")))
         }
         for position in bytes.indices { links[index].bytes.append(bytes[position]) }
     }

@@ -52,7 +52,7 @@ struct Healing: Sendable {
         if now >= nextAlert {
             nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
             return .alert(
-                "cannot get its data: the other servers have no leader without it. Start those that are down. If their data are "
+                "cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
                     + "gone too, acknowledged writes may be lost. To go on without those, run this and restart the server: "
                     + lastResort)
         }

@@ -36,7 +36,7 @@ package struct AdminCaller: Sendable {
         let scheme = Scheme(rawValue: String(decoding: name, as: UTF8.self))
         let hasName = credential.contains(UInt8(ascii: ":"))
         switch scheme {
-        case .ip, .x509: guard has(scheme) else { throw SecurityError("it has no certificate that counts") }
+        case .ip, .x509: guard has(scheme) else { throw SecurityError("it has no acceptable certificate") }
         case .digest where options.digestAuthentication && hasName:
             identities +=
                 AccessControl.authenticate(

@@ -268,7 +268,7 @@ struct Learning: Sendable {
             let answer = RevalidationAnswer(session: session, isValid: told.isValid)
             relay?.machine.answer(answer, on: LinkID(rawValue: told.observer), now: now)
         case .startOver(let epoch):
-            if let old = link.take() { member.close(old, "a snapshot is wanted") }
+            if let old = link.take() { member.close(old, "reconnecting to fetch a snapshot") }
             machine = Self.machine(from: machine.leader, as: machine.role, wantsSnapshotIn: epoch, member)
             pulsed(machine.leader, member)
         case .designated(let next): member.candidacy.designated = next

@@ -85,7 +85,7 @@ struct Sockets: Sendable {
         _ host: String, _ port: Int, as key: String, backlog: Int? = nil, besides others: [SocketAddress] = []
     ) throws(ZooKeeperError) -> [Socket] {
         guard let number = UInt16(exactly: port) else {
-            throw ZooKeeperError(.badConfiguration, message: "\(key): \(port) is no port")
+            throw ZooKeeperError(.badConfiguration, message: "\(key): \(port) is not a valid port")
         }
         let addresses: [SocketAddress]
         do throws(Resolver.Failure) {

@@ -67,7 +67,7 @@ extension PeerNetwork {
                 return judge(.refused(reason), link)
             }
             if case .atGate(let gate) = link.stage {
-                if let flaw = gate.flaw { complain("let in server \(server)", link.connection.peerAddress, flaw) }
+                if let flaw = gate.flaw { complain("accepted server \(server)", link.connection.peerAddress, flaw) }
                 link.user = gate.user
             }
             link.stage = .open

@@ -31,7 +31,7 @@ package struct ConnectString: Equatable, Sendable {
             servers = text[..<slash]
             let root = NodePath(String(text[slash...]))
             if let violation = root.violation {
-                throw Self.problem("the chroot of \"\(text)\" is no path: \(violation)")
+                throw Self.problem("the chroot of \"\(text)\" is not a valid path: \(violation)")
             }
             chroot = Chroot(root)
         } else {
@@ -41,7 +41,9 @@ package struct ConnectString: Equatable, Sendable {
         var hosts: [HostAddress] = []
         for part in servers.split(separator: ",", omittingEmptySubsequences: false) {
             let entry = Self.trimmed(part)
-            guard let host = Self.host(entry) else { throw Self.problem("\"\(entry)\" is no host:port in \"\(text)\"") }
+            guard let host = Self.host(entry) else {
+                throw Self.problem("\"\(entry)\" is not a valid host:port in \"\(text)\"")
+            }
             if !hosts.contains(host) { hosts.append(host) }
         }
         guard hosts.count <= Self.maximumHosts else { throw Self.problem("more than \(Self.maximumHosts) servers") }

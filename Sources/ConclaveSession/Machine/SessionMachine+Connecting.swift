@@ -62,7 +62,7 @@ extension SessionMachine {
         guard case .established = phase, isReadOnly else { return }
         guard hasQuorum else { return probe.failed(now: now) }
         servers.prefer(host)
-        breakConnection("changed to a server with a quorum", now: now)
+        breakConnection("moved to a server with a quorum", now: now)
     }
 
     // MARK: Attempts

@@ -49,7 +49,7 @@ extension SessionMachine {
         guard let head = decoder.skipFrame(keeping: Self.replyHeaderBytes) else { return false }
         var reader = ByteReader(decoder.buffer, in: head)
         guard let header = try? ReplyHeader(from: &reader), header.xid > 0 else {
-            broken("the server sent a message of \(length) bytes that answers nothing", now: now)
+            broken("the server sent a message of \(length) bytes that matches no request", now: now)
             return false
         }
         answered(header, &reader, tooLong: length, now: now)
@@ -210,7 +210,7 @@ extension SessionMachine {
         saw(header.zxid)
         if header.error == .ok { return }
         guard let refusal = SizeRefusal(header, body), refusal.limit < chunk.frameBytes else {
-            return breakConnection("the server did not arm the watches again (\(header.error))", now: now)
+            return breakConnection("the server did not restore the watches (\(header.error))", now: now)
         }
         // With the zxid of the first attempt: the server fires what has changed since.
         let (parts, gone) = watches.divide(chunk, limitBytes: refusal.limit)

@@ -29,7 +29,8 @@ extension SessionMachine {
     {
         if let refusal { throw refusal }
         guard credential.scheme != "sasl", credential.scheme != "kerberos" else {
-            throw RequestFailure(.badArguments, wasSent: false, reason: "a login by SASL belongs into the options")
+            throw RequestFailure(
+                .badArguments, wasSent: false, reason: "SASL credentials must be given in the client options")
         }
         guard credential.frameBytes <= options.maximumFrameBytes else {
             let reason = TooLong.forClient(credential.frameBytes, limit: options.maximumFrameBytes)

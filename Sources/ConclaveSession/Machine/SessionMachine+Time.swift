@@ -80,7 +80,7 @@ extension SessionMachine {
         } else {
             let limit = options.connectTimeoutMilliseconds
             let detail = journal.lastFailure.isEmpty ? "" : ": " + journal.lastFailure
-            let reason = "no server gave a session within \(limit) ms\(detail)"
+            let reason = "could not establish a session within \(limit) ms\(detail)"
             end(SessionEnd(.unreachable, reason: reason))
         }
     }

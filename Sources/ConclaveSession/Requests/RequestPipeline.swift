@@ -165,7 +165,7 @@ struct RequestPipeline: Sendable {
         while now >= queueDeadline, let request = queue.popFirst() {
             guard let frame = request.frame else { continue }
             queuedBytes -= frame.count
-            let failure = RequestFailure(.requestTimeout, wasSent: false, reason: "no connection came in time")
+            let failure = RequestFailure(.requestTimeout, wasSent: false, reason: "timed out waiting for a connection")
             actions.append(.complete(RequestID(rawValue: request.number), .failed(failure)))
         }
     }

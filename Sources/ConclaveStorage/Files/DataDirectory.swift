@@ -38,12 +38,12 @@ struct DataDirectory: Sendable {
         for name in try volume.list(snapshots) where FileName.logZxid(name) != nil {
             throw StorageError(
                 .layout, file: PathText.join(snapshots, name),
-                "a log lies in the folder of snapshots, although logs belong in \(logs); move it, or set dataLogDir")
+                "a log is in the folder of snapshots, although logs belong in \(logs); move it, or set dataLogDir")
         }
         for name in try volume.list(logs) where FileName.snapshot(name) != nil {
             throw StorageError(
                 .layout, file: PathText.join(logs, name),
-                "a snapshot lies in the folder of logs, although snapshots belong in \(snapshots); move it, or set dataDir"
+                "a snapshot is in the folder of logs, although snapshots belong in \(snapshots); move it, or set dataDir"
             )
         }
     }

@@ -48,7 +48,7 @@ package struct LiveDataReader<D: Disk> {
         guard try volume.exists(directory.snapshots) else {
             throw StorageError(
                 .layout, file: directory.root,
-                "this is no data directory: it has no folder \(FileName.versionDirectory)")
+                "this is not a data directory: it has no folder \(FileName.versionDirectory)")
         }
         synced = if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) { zxid } else { nil }
         snapshots = try currentSnapshots()

@@ -177,7 +177,7 @@ struct LogReplay<D: Disk> {
         if joints.separates(end, from: zxid) {
             throw StorageError(
                 .gap, file: path, offset: offset,
-                "transactions are missing between \(end) and \(zxid): a log or a snapshot is gone or cut")
+                "transactions are missing between \(end) and \(zxid): a log or a snapshot is missing or truncated")
         }
         guard end.isFollowed(by: zxid) else {
             let expected = Zxid(rawValue: end.rawValue &+ 1)
@@ -188,7 +188,7 @@ struct LogReplay<D: Disk> {
             throw StorageError(
                 .gap, file: path, offset: offset,
                 "transactions are missing: expected \(expected), found \(zxid). A log between \(FileName.log(expected)) "
-                    + "and this one is gone or cut", advice: "Restore it from a copy")
+                    + "and this one is missing or truncated", advice: "Restore it from a copy")
         }
     }
 

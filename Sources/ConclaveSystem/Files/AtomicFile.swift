@@ -13,7 +13,7 @@ package enum AtomicFile {
         let path = resolved(name)
         var old = stat()
         let exists = stat(path, &old) == 0
-        if let reason = exists ? obstacle(old) : lstat(path, &old) == 0 ? "it is a link to nothing" : nil {
+        if let reason = exists ? obstacle(old) : lstat(path, &old) == 0 ? "it is a dangling symbolic link" : nil {
             throw SystemError(reason, errno: .invalid)
         }
         let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[...$0]) } ?? "./"
@@ -42,7 +42,7 @@ package enum AtomicFile {
     }
 
     private static func obstacle(_ file: stat) -> String? {
-        guard file.st_mode & S_IFMT == S_IFREG else { return "it is no regular file" }
+        guard file.st_mode & S_IFMT == S_IFREG else { return "it is not a regular file" }
         // `/dev/stdout` may lead to a log.
         let isOutput = [FileDescriptor.standardOutput, .standardError].contains { descriptor in
             var other = stat()

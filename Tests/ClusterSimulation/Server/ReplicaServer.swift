@@ -248,7 +248,7 @@ package struct ReplicaServer: SimulatedServer {
         case .roleChanged(let role): changed(role, &world)
         case .note(let event):
             world.note("\(event.level): \(event.message)")
-            if triesLimits, event.message.contains("what is no packet") { world.fail(Self.fits, event.message) }
+            if triesLimits, event.message.contains("sent a malformed packet") { world.fail(Self.fits, event.message) }
         }
     }
 

@@ -270,7 +270,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveAcceptedEpoch(1)])
         var last = try LeaderHarness(acceptedEpoch: 0x7FFF_FFFF)
         #expect(last.machine.phase == .steppedDown)
-        #expect(last.actions() == [.stepDown(reason: "epoch 2147483647 is the last there is")])
+        #expect(last.actions() == [.stepDown(reason: "epoch 2147483647 is the highest possible epoch")])
     }
 
     @Test("With weights, one server may be a quorum")

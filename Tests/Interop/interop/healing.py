@@ -52,7 +52,7 @@ def from_leader(kinds):
             spoil(ensemble[1], "b")
             ensemble.start(1)
             expect(glob.glob(os.path.join(folder, "conclave.damaged", "log.*"))
-                   or "has mended its log" in ensemble[1].log_tail(20_000), "the damaged log is neither kept nor mended")
+                   or "has repaired its log" in ensemble[1].log_tail(20_000), "the damaged log is neither kept nor mended")
             ensemble.kill(1)
             shutil.rmtree(folder)
             ensemble.start(1)

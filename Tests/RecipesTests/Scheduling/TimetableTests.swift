@@ -84,7 +84,7 @@ struct TimetableTests {
         "What is wrong is said",
         arguments: [
             ("0 3 * *", "UTC", "4 of the 5 fields"), ("0 24 * * *", "UTC", "hour must be from 0 to 23, not \"24\""),
-            ("*/90 * * * *", "UTC", "step of the minute"), ("0 0 30 2 *", "UTC", "no such day"),
+            ("*/90 * * * *", "UTC", "step of the minute"), ("0 0 30 2 *", "UTC", "no date matches"),
             ("0 0 0 1 * mon", "UTC", "either the day or the weekday"), ("@reboot", "UTC", "short forms"),
             ("1, * * * *", "UTC", "minute"), ("@daily", "Europe/Berlim", "is not known"),
             ("@daily", "UTC+2", "is not known"), ("0 3 * * * Europe/Berlim", "UTC", "time zone \"Europe/Berlim\""),

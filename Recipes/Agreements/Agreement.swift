@@ -18,7 +18,7 @@ import ConclaveSystem
 /// - **Time**: whoever can reach the ensemble has a decision at most the change's timeout after it has begun to wait.
 /// - **Layout**: `<path>/changes`, `/inboxes` and `/participants`; see <doc:NodeLayouts>.
 /// - **Session loss**: steps that run are cancelled; votes and decisions stay. With an `EnsembleClient` every call goes on.
-/// - **Cost**: 3 writes and 3 for each participant; 5 of them one after the other until the decision.
+/// - **Cost**: see `docs/TwoPhaseCommit.md`.
 public struct Agreement<Change: QueueItem>: Sendable {
     private let sessions: any SessionSource
     private let nodes: AgreementNodes

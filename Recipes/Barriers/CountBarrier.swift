@@ -17,8 +17,7 @@ public import ConclaveCore
 ///   `barrierBroken`. The next round is not affected.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
-/// - **Cost**: 2 round trips to come, also for the member that opens the round, and 1 request in the background. Each member that
-///   waits gets one notification and reads once more. With `breaks` the first member lists once for each that comes.
+/// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
     let sessions: any SessionSource

@@ -15,8 +15,7 @@ public import ConclaveCore
 ///   the latch opens.
 /// - **Session loss**: waiters throw; what has been counted stays counted.
 /// - **Cancellation** and deadlines end waiting; a count that was being made has an unknown outcome.
-/// - **Cost**: 2 requests to count; for the last 2 more, and 1 for each hundred counts. 2 to wait, and 1 in five seconds. One notification for each who
-///   waits, when it opens.
+/// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: ZooKeeper's barrier; the name is Java's.
 public struct CountDownLatch: Sendable {
     private let sessions: any SessionSource

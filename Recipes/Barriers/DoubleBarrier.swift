@@ -19,8 +19,7 @@ public import ConclaveCore
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Failed rounds**: `ready` counts only while a member is there that is older than it. Else the next member removes it.
 /// - **Session loss**: waiters throw; with an `EnsembleClient` they wait on with the next session.
-/// - **Cost**: 2 round trips for the last member to enter, about 5 requests to leave; one notification for each member
-///   when it opens. With `breaks` up to 4 requests more to enter, and for the first member one listing for each that comes.
+/// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
     let sessions: any SessionSource

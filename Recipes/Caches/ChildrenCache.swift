@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Watches**: one persistent recursive watch; on servers older than 3.6 one for each child and one for the list. Do
 ///   not arm one-shot watches at the same path with the same client: Apache 3.8 then forgets the persistent one
 ///   (ZOOKEEPER-4466).
-/// - **Cost**: at the beginning and after each reconnection 2 requests and 1 for each child; then 1 for each change.
+/// - **Cost**: see `docs/Caches.md`.
 /// - **Limits**: ``CacheLimits``; more than that ends it with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.
 public final class ChildrenCache: Sendable {

@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Session loss**: ``status`` becomes ``CacheStatus/ended(_:)``, readers of ``changes`` throw; values
 ///   stay readable. With an `EnsembleClient` they are stale until the next session has read them again.
 /// - **End**: ``close()``, or when the last reference goes. **Cancellation** ends waits and readers only.
-/// - **Cost**: 1 request for each change that is seen; the watch comes with it.
+/// - **Cost**: see `docs/Caches.md`.
 /// - **Source**: Curator's `NodeCache`.
 public final class NodeCache: Sendable {
     private let core: CacheCore

@@ -14,8 +14,7 @@ public import ConclaveCore
 ///   different moments.
 /// - **Staleness, session loss, end, cancellation**: as ``NodeCache``.
 /// - **Watches**: as ``ChildrenCache``; on servers older than 3.6 two for each node.
-/// - **Cost**: at the beginning and after each reconnection 2 requests for each node, 32 nodes at a time; then 1 or 2
-///   for each change.
+/// - **Cost**: see `docs/Caches.md`.
 /// - **Limits**: ``CacheLimits``; more than that ends it with `quotaExceeded`.
 /// - **Source**: Curator's `TreeCache` and `CuratorCache`.
 public final class SubtreeCache: Sendable {

@@ -26,7 +26,7 @@ import RecipeLayouts
 ///   handler returns. A cancelled publication is withdrawn unless somebody has acknowledged it.
 /// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`; with a new session the client goes on after
 ///   the last command that it acknowledged.
-/// - **Cost**: 1 request to publish; a client pays 4 for each command. Every client is told of each command.
+/// - **Cost**: see `docs/CommandChannels.md`.
 /// - **Source**: ZooKeeper's queue, read by everybody; the number applied beside the acknowledgement as in replicated
 ///   state machines.
 public struct CommandChannel: Sendable {

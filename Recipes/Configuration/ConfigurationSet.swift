@@ -20,8 +20,7 @@ public import ConclaveCore
 /// - **Cancellation**: a publication has an unknown outcome. **Lost connections**: readers wait, publishing throws.
 /// - **Session loss**: all throw; with an `EnsembleClient` readers go on with the next session.
 /// - **Limits**: a version and its keys are one request: together below the server's frame limit, 1 MiB by default.
-/// - **Cost**: 2 requests and 1 for each hundred keys to read; 2 more to publish; old versions are removed in the
-///   background.
+/// - **Cost**: see `docs/SharedConfiguration.md`.
 /// - **Source**: the pointer flip is a common pattern; the versioned transaction makes it safe for several publishers.
 public struct ConfigurationSet: Sendable {
     let sessions: any SessionSource

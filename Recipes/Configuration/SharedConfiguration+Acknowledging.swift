@@ -26,7 +26,7 @@ extension SharedConfiguration {
     ///   - subscriber: a name without slashes, unique among the subscribers; a later one of the same name takes over.
     ///   - apply: takes a revision; the next comes when it has returned.
     /// - Throws: `ZooKeeperError` when the session is over, or what acknowledging threw. Returns when cancelled.
-    /// - Cost: 1 request for each revision, and 1 to 3 to acknowledge it.
+    /// - Cost: see `docs/SharedConfiguration.md`.
     public func follow(
         as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {

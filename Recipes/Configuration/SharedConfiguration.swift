@@ -21,8 +21,7 @@ import Synchronization
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
 /// - **Session loss**: update sequences throw `sessionExpired`, or go on with the next session of an `EnsembleClient`.
 ///   ``lastKnownGood`` stays.
-/// - **Cost**: 1 request to read or publish, 1 more for a session's first publication; 1 for each revision
-///   delivered to a subscriber. With history, publishing takes 1 round trip if this session published last, else 2 or 3.
+/// - **Cost**: see `docs/SharedConfiguration.md`.
 /// - **Source**: ZooKeeper's watches; the version arithmetic is that of its `Stat`.
 public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// What must be there for a publication to succeed.
@@ -112,7 +111,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// - Throws: `ZooKeeperError` with code `badVersion` or `nodeExists` if something else was there, `noNode` if a
     ///   version was expected and there is no node; after `connectionLoss` the outcome is unknown. Also what the
     ///   value's conversion and the validation throw; then nothing is written.
-    /// - Cost: one round trip, with history up to three; when the node has to be made, more for what is missing above it.
+    /// - Cost: see `docs/SharedConfiguration.md`; more if parents have to be created.
     @discardableResult
     public func publish(
         _ value: Value, expecting expectation: Expectation = .anything

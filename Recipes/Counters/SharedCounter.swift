@@ -20,7 +20,7 @@ public import ConclaveCore
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.
 /// - **Session loss**: a change that is under way throws; nothing is left behind.
-/// - **Cost**: 1 request to read, 2 to change, which concurrent changes share; the first change makes the node.
+/// - **Cost**: see `docs/Counters.md`.
 /// - **Source**: Curator's `DistributedAtomicLong` for the layout.
 public struct SharedCounter: Sendable {
     /// What a change has found and left.

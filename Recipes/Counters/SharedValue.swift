@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   `SharedValue<Int32>` with its `SharedCount` (4 bytes big-endian).
 /// - **Lost connections**: writes throw, reads are repeated, ``updates`` waits. **Session loss**: all throw.
 /// - **Cancellation**: a write under way has an unknown outcome.
-/// - **Cost**: 1 request to read or write; 1 for each reading delivered to a subscriber.
+/// - **Cost**: see `docs/Counters.md`.
 public struct SharedValue<Value: ConfigurationValue>: Sendable {
     private let value: SharedConfiguration<Value>
 

@@ -15,7 +15,7 @@ public import ConclaveCore
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, a leader's term is lost. A lost connection alone ends
 ///   neither.
-/// - **Cost**: 1 round trip to be elected without rivals and 1 to resign; a candidate watches only the one before it.
+/// - **Cost**: see `docs/LeaderElection.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {
     /// What follows a term in ``run(_:)``.

@@ -15,7 +15,7 @@ public import ConclaveCore
 ///   along with every effect.
 /// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes a session of its own.
 /// - **Session loss**: the service is cancelled; when it has ended a new session stands as a candidate again.
-/// - **Cost**: that of an election for each term, and a session.
+/// - **Cost**: see `docs/LeaderElection.md`.
 public struct Singleton: Sendable {
     private let path: String
     private let identity: String

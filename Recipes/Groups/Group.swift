@@ -19,9 +19,7 @@ public import ConclaveCore
 /// - **Session loss**: the node goes. With an `EnsembleClient` the next session joins anew, when the old node has gone.
 ///   With a `ZooKeeperClient` the membership is lost: its body is cancelled and
 ///   ``withMembership(as:payload:timeout:beatingEvery:_:)`` throws `holdLost`. A lost connection alone ends nothing.
-/// - **Cost**: 1 request to join and 1 to keep an eye on the own node, 3 to leave. A follower is told once of each
-///   change and pays 1 request for a changed payload, 2 for a member that joins, 1 for one that leaves; bursts share
-///   the listing.
+/// - **Cost**: see `docs/GroupMembership.md`.
 /// - **Source**: ZooKeeper's recipe for group membership; Curator's and kazoo's layouts.
 public struct Group: Sendable {
     /// How the nodes of members are named.

@@ -21,8 +21,7 @@ public import ConclaveCore
 /// - **Cancellation**: ``reports`` ends.
 /// - **Session loss**: ``reports`` throws, or goes on with the next session of an `EnsembleClient`. A lost connection does not
 ///   end it.
-/// - **Cost**: for each look one request for the names and one for each hundred members; a beat is one request of the
-///   member.
+/// - **Cost**: see `docs/FailureDetection.md`.
 /// - **Source**: the failure detector by timeouts as in Chandra and Toueg (1996), and ZooKeeper's ephemeral nodes.
 public struct HeartbeatMonitor: Sendable {
     private let group: Group

@@ -17,8 +17,7 @@ public import ConclaveCore
 /// - **Cancellation** ends the call at once; the number that was being drawn is lost.
 /// - **Session loss**: `next()` throws, or goes on with the next session of an `EnsembleClient`.
 /// - **Limits**: 2,146,483,648 numbers from sequential nodes, 2⁶³ in blocks.
-/// - **Cost**: sequential nodes 1 request, 1 more in the background to delete, and 1 more for a session's first number;
-///   concurrent calls of one client share them. Blocks 2 requests for each block.
+/// - **Cost**: see `docs/SequentialIDs.md`.
 /// - **Source**: ZooKeeper's sequential nodes; Curator's `DistributedAtomicLong` for the counter's layout.
 public final class SequentialIDs: Sendable {
     /// Where numbers come from.

@@ -17,9 +17,7 @@ public import ConclaveCore
 /// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
 /// - **Session loss**: waiters throw `sessionExpired`; holders are told `lost`. A lost connection alone ends neither:
 ///   waiters wait on, holders go on within the hold window.
-/// - **Cost**: 1 round trip to get it uncontended and 1 to give it up. A waiter needs 1 more for its watches, and a
-///   listing if its predecessor leaves no receipt. On Apache's servers it lists all contenders when it arrives.
-///   Holds longer than 20 ms cost one more request for a watch on the own node, unless the client had to wait.
+/// - **Cost**: see `docs/ExclusiveLock.md`.
 /// - **Not reentrant** unless asked for: a task that waits for what it holds itself gets `selfDeadlock` instead of
 ///   hanging. If `isReentrant`, a scope inside of another on the same path and client, in the same tree of tasks, gets
 ///   the same hold, which ends with the last of the scopes; by handle it still is an error. Scopes side by side, as in
@@ -144,8 +142,7 @@ public struct DistributedLock: Sendable {
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
     ///
-    /// - Cost: 1 request while somebody holds, 2 round trips to get it (first come: 1 and 1, and up to 2 more after
-    ///   another session has held).
+    /// - Cost: see `docs/ExclusiveLock.md`.
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }

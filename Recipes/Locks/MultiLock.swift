@@ -16,9 +16,7 @@ public import ConclaveCore
 ///   locks, contend with it.
 /// - **Cancellation and deadline** end the wait at once; all nodes are removed in the background.
 /// - **Session loss**: as ``DistributedLock``.
-/// - **Cost**: 2 requests to get them uncontended and 1 to give them up, however many there are; a watch, a watch on
-///   the own node and a look for each contender that has to be waited for. While it waits for one of the locks it
-///   stands in the queues of the others too, and those behind it wait with it.
+/// - **Cost**: see `docs/MultiLock.md`.
 /// - **Source**: atomic broadcast orders transactions totally; that no lower number can then come is ZooKeeper's
 ///   recipe for locks.
 public struct MultiLock: Sendable {

@@ -11,8 +11,7 @@ public import ConclaveCore
 ///   `InterProcessReadWriteLock`. Any other sequential child counts as a writer, kazoo's `__rlock__` as a reader.
 /// - **Cancellation, deadline, session loss, self-deadlock**: as ``DistributedLock``. A task that holds for writing and
 ///   asks to read waits for itself and is told so; use ``downgrade(_:)``.
-/// - **Cost**: that of a ``DistributedLock``. A waiting reader watches the last writer before it,
-///   a waiting writer its predecessor: a release wakes one writer, or the readers up to the next writer.
+/// - **Cost**: see `docs/ReadWriteLock.md`.
 /// - **Source**: ZooKeeper's recipe for shared locks; Curator's layout.
 public struct ReadWriteLock: Sendable {
     let contenders: Contenders

@@ -23,7 +23,7 @@ import ConclaveSystem
 /// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers anew; with a
 ///   `ZooKeeperClient`, which has no other, ``ServiceRegistration/ended()`` tells.
 /// - **Cancellation** while registering leaves nothing behind.
-/// - **Cost**: 1 request to register, 1 for the watch on the own node and 3 to release; a directory as ``ChildrenCache``.
+/// - **Cost**: see `docs/ServiceDiscovery.md`.
 /// - **Source**: Curator's `ServiceDiscovery`.
 public struct Services<Metadata: Codable & Sendable>: Sendable {
     let sessions: any SessionSource

@@ -20,7 +20,7 @@ import RecipeLayouts
 /// - **Cancellation and deadline** end the wait; nothing stays behind (S7).
 /// - **Session loss**: waiters throw, holders are told `lost`, the number is free for others. Ids that were made with
 ///   it must not repeat: wait out the clock or use ``WorkerSlot/token``.
-/// - **Cost**: 2 requests to take a number and 1 to give it up; a waiter 5 more.
+/// - **Cost**: see `docs/WorkerIDs.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {
     /// A worker that holds a number.

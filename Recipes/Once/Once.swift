@@ -18,7 +18,7 @@ import RecipeLayouts
 ///   done it. Delete that node to have the work done again.
 /// - **Cancellation and deadline** end the wait at once.
 /// - **Session loss**: as ``DistributedLock``. The record stays.
-/// - **Cost**: 1 request once it is done. Before that, those of a lock and 4 more. A failure wakes one waiter, success all.
+/// - **Cost**: see `docs/Once.md`.
 public struct Once: Sendable {
     /// Who does the work, and who waits.
     package let runners: Contenders

@@ -24,8 +24,7 @@ import RecipeLayouts
 /// - **Cancellation**: every share's body is cancelled and waited for, its lock released, then the group is left.
 /// - **Session loss**: every body is cancelled, ``run(_:)`` throws `holdLost`; with an `EnsembleClient` it takes part
 ///   again with the next session.
-/// - **Cost**: each change of members costs the elected member 2 requests and every member 1; a share that moves costs
-///   those of a lock. One notification per member and assignment, one per share that moves.
+/// - **Cost**: see `docs/WorkPartitioning.md`.
 /// - **Source**: Kafka's cooperative sticky assignment for what moves; ``DistributedLock`` and ``MasterElection`` for
 ///   the rest.
 public struct Partitioner: Sendable {

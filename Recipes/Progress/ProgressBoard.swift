@@ -23,8 +23,7 @@ public import ConclaveCore
 /// - **Cancellation**: a cancelled worker is shown as failed.
 /// - **Session loss**: the work goes on, its reports do not; consoles show it as lost. Consoles throw. With an `EnsembleClient`
 ///   reports, the last one included, and consoles go on with the next session.
-/// - **Cost**: at most 1 request per worker and interval, however often it reports; 5 to end. A console pays 1 request
-///   for each report that it reads.
+/// - **Cost**: see `docs/ProgressBoards.md`.
 /// - **Source**: a ``Group`` whose payloads are reports.
 public struct ProgressBoard: Sendable {
     let group: Group

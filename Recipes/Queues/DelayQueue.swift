@@ -16,8 +16,7 @@ import RecipeLayouts
 ///   clock of whoever puts. Those that are due come in the order of their moments as far as they were read together.
 /// - **Layout**: `<path>/queue-|<moment>|<n>`, as Curator's `DistributedDelayQueue`: milliseconds since 1970 in
 ///   hexadecimal digits. Items without a moment are due at once.
-/// - **Cost**: as there; one of those who wait lists the queue when the next item is due, and at least once a minute.
-///   A long queue is followed with a persistent watch instead, and checked once a second.
+/// - **Cost**: see `docs/Queues.md`.
 public final class DelayQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }

@@ -27,9 +27,7 @@ import RecipeLayouts
 /// - **Session loss**: calls throw. Claimed items return; a put or take that was under way has an unknown outcome. With an
 ///   `EnsembleClient` all other calls that wait go on with the next session.
 /// - **No herd**: those who wait stand in line; an item, or room, wakes one of them.
-/// - **Cost**: put 1 round trip, with a limit 1 more for each 1 to 16 items, else for a session's first; concurrent puts
-///   of one client share transactions. Take 1 request, and 1 to 3 more for each 1 to 64 items read ahead; consume 2.
-///   Who waits costs what a lock's waiter costs.
+/// - **Cost**: see `docs/Queues.md`.
 /// - **Limits**: 2³¹ − 10⁶ items per path altogether; for each further client that puts at the same time the limit
 ///   of the queue may be exceeded by 16 items, or by those that it puts together; an item has at most a little less than the server's frame limit.
 /// - **Source**: the queue recipe of ZooKeeper's documentation; claims are those of Curator's `lockPath`.

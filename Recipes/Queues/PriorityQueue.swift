@@ -16,8 +16,7 @@ import RecipeLayouts
 ///   that were put before. Several clients that take at the same time spread over items of the same priority only.
 /// - **Layout**: `<path>/queue-<priority><n>` as Curator's `DistributedPriorityQueue`, or `<path>/entry-<priority>-<n>`
 ///   as kazoo's `Queue`. Items of both are taken, in one order; those without a priority have 0.
-/// - **Cost**: put as there; take 3 requests, of which one lists the queue. A long queue is followed with a persistent
-///   watch instead, and that request reads only its `Stat`.
+/// - **Cost**: see `docs/Queues.md`.
 public final class PriorityQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }

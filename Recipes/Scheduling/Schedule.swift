@@ -18,7 +18,7 @@ import RecipeLayouts
 /// - **Layout**: `<path>/state` and `<path>/control`, JSON, and a lock at `<path>/schedulers`; see <doc:NodeLayouts>.
 /// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process stands
 ///   by again.
-/// - **Cost**: 3 writes for a run, however many stand by, and one in ten minutes between runs.
+/// - **Cost**: see `docs/CronSchedules.md`.
 public struct Schedule: Sendable {
     /// What becomes of due times that have passed without a run.
     public enum Missed: Hashable, Sendable {

@@ -20,8 +20,7 @@ public import ConclaveCore
 ///   bytes, big-endian, as Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
 /// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither.
-/// - **Cost**: 2 round trips to get leases, however many at once, and 1 to give them up. Who waits watches only the one
-///   before it in the queue; only the first watches the leases, so that one that is given back wakes one waiter.
+/// - **Cost**: see `docs/Semaphores.md`.
 /// - **Source**: Curator's layout; one transaction in the place of a lease that waits.
 public struct DistributedSemaphore: Sendable {
     let sessions: any SessionSource

@@ -11,7 +11,7 @@ import ConclaveCore
 /// }
 /// ```
 ///
-/// Registrations, followers, consumers and memberships end with their session. Each begins anew here, as soon as a server
+/// Registrations, subscribers, consumers and memberships end with their session. Each begins anew here, as soon as a server
 /// can be reached, however long that takes.
 ///
 /// - Parameters:

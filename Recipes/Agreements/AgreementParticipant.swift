@@ -34,7 +34,7 @@ public struct ProposedChange<Value: Sendable>: Sendable {
     /// What is to be done.
     public let value: Value
     /// Above the token of every process that has served under this participant's name before. Storage that checks it
-    /// refuses a late `prepare` of a process that has stood still.
+    /// refuses a late `prepare` of a process that has paused.
     public let token: FencingToken
 
     /// Makes one, for tests of a participant.

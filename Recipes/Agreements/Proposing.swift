@@ -52,7 +52,7 @@ struct Proposing: Sendable {
                 return decision
             }
         } until: { () async throws(CancellationError) in
-            // One after the other: a process that has stood still gets its time to ask too.
+            // One after the other: a process that has paused gets its time to ask too.
             try await runtime.sleep(until: end)
             try await runtime.sleep(for: RecipeLimits.lateDecision)
             guard let later = ownEnd.value, later > end else { return true }

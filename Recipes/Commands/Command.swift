@@ -51,7 +51,7 @@ package struct CommandProgress: Codable, Hashable, Sendable, ConfigurationValue 
     }
 }
 
-/// The state of a command, as a console sees it.
+/// The state of a command, as a controller sees it.
 public struct CommandStatus: Hashable, Sendable {
     /// One client's acknowledgement.
     public struct Acknowledgement: Hashable, Sendable {

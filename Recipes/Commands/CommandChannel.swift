@@ -3,7 +3,7 @@ public import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 
-/// Commands from a console to many clients, in order, each acknowledged by each client.
+/// Commands from a controller to many clients, in order, each acknowledged by each client.
 ///
 /// ```swift
 /// let channel = CommandChannel(client, at: "/control")
@@ -12,7 +12,7 @@ import RecipeLayouts
 ///     return CommandOutcome("done")
 /// }
 ///
-/// let number = try await channel.publish("reload")            // at the console
+/// let number = try await channel.publish("reload")            // at the controller
 /// for try await status in channel.progress(of: number) { show(status.acknowledged, status.pending) }
 /// ```
 ///
@@ -219,7 +219,7 @@ public struct CommandChannel: Sendable {
 
 /// What a client's handler returns for a command.
 public struct CommandOutcome: Sendable {
-    /// The text for the console.
+    /// The text for the controller.
     public var text: String
     /// Whether the command failed.
     public var failed: Bool

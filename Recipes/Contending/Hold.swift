@@ -397,7 +397,7 @@ package final class Hold: Sendable {
     /// Counts something that is going to be checked against its node.
     func addDependent() { dependents.add(1, ordering: .sequentiallyConsistent) }
 
-    /// Ends it if the hold window has closed. A process that has stood still may come here before its look-out has woken.
+    /// Ends it if the hold window has closed. A process that has paused may come here before its look-out has woken.
     func noticeLapse() {
         if !client.isHolding { lose(client.state.isOver ? .sessionOver : .windowLapsed) }
     }

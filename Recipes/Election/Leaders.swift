@@ -23,7 +23,7 @@ extension MasterElection {
         /// Starts to follow.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(contenders: contenders, comers: comers) }
 
-        /// One follower.
+        /// One subscriber.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let contenders: Contenders
             private let comers: FirstComers?

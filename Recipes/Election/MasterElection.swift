@@ -56,7 +56,7 @@ public struct MasterElection: Sendable {
     ///
     /// - Parameters:
     ///   - timeout: how long to wait for the election at most; `nil` waits without a limit, zero tries once.
-    ///   - body: runs while this client is the master. The term has the fencing token.
+    ///   - body: runs while this client is the leader. The term has the fencing token.
     /// - Throws: what the body throws; `holdLost` if the term ended first, with the body's error as its cause; else as
     ///   ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func whileLeader<R>(

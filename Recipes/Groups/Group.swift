@@ -10,7 +10,7 @@ public import ConclaveCore
 /// for try await change in workers.changes { balance(over: change.members) }
 /// ```
 ///
-/// - **Guarantee**: only one member can use a name at a time, however many sessions want it. Followers see every member
+/// - **Guarantee**: only one member can use a name at a time, however many sessions want it. Subscribers see every member
 ///   that stays. A member that comes and goes between two looks is not reported. One that has left and joined again is
 ///   reported as both.
 /// - **Layout**: `path/<name>`, ephemeral, the payload as data: that of Curator's `GroupMember`. With

@@ -22,7 +22,7 @@ extension Group {
         /// Starts to follow.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(group: group) }
 
-        /// One follower.
+        /// One subscriber.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let sessions: any SessionSource
             private var attempt: Attempt

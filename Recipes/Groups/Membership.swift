@@ -53,7 +53,7 @@ public final class Membership: Sendable {
 
     /// Sends a heartbeat: writes the payload again, so that the version and the time of the node change.
     ///
-    /// Followers of the group read the node again and find nothing new; see ``HeartbeatMonitor``. It is repeated after a lost
+    /// Subscribers of the group read the node again and find nothing new; see ``HeartbeatMonitor``. It is repeated after a lost
     /// connection, as reads are.
     ///
     /// - Cost: one request.

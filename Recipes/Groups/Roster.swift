@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What a follower knows of a group, and what it has to read next.
+/// What a subscriber knows of a group, and what it has to read next.
 struct Roster {
     private let path: String
     /// The names of the last listing that are not known to have gone, sorted.

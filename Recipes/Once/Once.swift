@@ -133,7 +133,7 @@ public struct Once: Sendable {
         }
     }
 
-    /// Waits for the lock; `nil` if the work is done first. So nobody waits for a runner that stands still after that.
+    /// Waits for the lock; `nil` if the work is done first. So nobody waits for a runner that is paused after that.
     private func compete(by deadline: Deadline) async throws(ZooKeeperError) -> Hold? {
         if deadline.isImmediate {
             let hold = try await runners.acquire(.lock, patience: .once, deadline: .never, as: "once")

@@ -1,7 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// Workers report their progress, and a console sees all of them together.
+/// Workers report their progress, and a dashboard sees all of them together.
 ///
 /// ```swift
 /// let board = ProgressBoard(client, at: "/progress/import")
@@ -15,14 +15,14 @@ public import ConclaveCore
 /// for try await summary in board.summaries { show(summary.done, of: summary.total, rate: summary.rate) }
 /// ```
 ///
-/// - **Guarantee**: the newest report of a worker arrives at every console that stays; reports in between may be left
+/// - **Guarantee**: the newest report of a worker arrives at every dashboard that stays; reports in between may be left
 ///   out. A worker whose session ends before it said that it finished is shown as lost.
 /// - **Layout**: `path/<worker>`, ephemeral, the report as JSON: `{"done":5,"state":"running","text":"","total":9}`.
 ///   Finished and failed workers leave a persistent node of the same name in the same transaction. `path/.removed-workers`
 ///   is a report with the sums of those that were removed since.
 /// - **Cancellation**: a cancelled worker is shown as failed.
-/// - **Session loss**: the work goes on, its reports do not; consoles show it as lost. Consoles throw. With an `EnsembleClient`
-///   reports, the last one included, and consoles go on with the next session.
+/// - **Session loss**: the work goes on, its reports do not; dashboards show it as lost. Dashboards throw. With an `EnsembleClient`
+///   reports, the last one included, and dashboards go on with the next session.
 /// - **Cost**: see `docs/ProgressBoards.md`.
 /// - **Source**: a ``Group`` whose payloads are reports.
 public struct ProgressBoard: Sendable {
@@ -131,7 +131,7 @@ public struct ProgressBoard: Sendable {
             AsyncIterator(changes: group.changes.makeAsyncIterator())
         }
 
-        /// One console.
+        /// One dashboard.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private var changes: Group.Changes.AsyncIterator
             private var ledger = ProgressLedger()

@@ -3,7 +3,7 @@ import ConclaveWire
 
 /// What a server has ordered to be logged and its disk has not synced yet, in any role.
 ///
-/// A disk may stand still for as long as it likes: this says how much memory that takes, and since when it lasts.
+/// A disk may stall for as long as it likes: this says how much memory that takes, and since when it lasts.
 package struct DiskBacklog: Sendable {
     private struct Entry: Sendable {
         let zxid: Zxid

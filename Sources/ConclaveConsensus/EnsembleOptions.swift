@@ -24,7 +24,7 @@ package struct EnsembleOptions: Sendable {
     /// The share of a follower's lease that a leader relies on. The rest is for clocks that go at different rates.
     package var leasePercent: Int64 = 90
 
-    /// How many heartbeats the time-out has. Beats are counted instead of time, so that a server that stood still itself blames
+    /// How many heartbeats the time-out has. Beats are counted instead of time, so that a server that was itself paused blames
     /// nobody else for it.
     package static let beatsPerTimeout = 8
     /// 0 for no heartbeats.

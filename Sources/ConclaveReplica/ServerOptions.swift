@@ -66,7 +66,7 @@ package struct ServerOptions: Sendable {
     package var upgradesLocalSessions = false
     /// Whether clients that ask for it may read from a server of an ensemble that has had no leader for a while.
     package var readOnlyMode = false
-    /// Whether the ensemble may be changed; one that stands alone has another reason to refuse that.
+    /// Whether the ensemble may be changed; a standalone server has another reason to refuse that.
     package var reconfigEnabled = false
 
     package init() {}

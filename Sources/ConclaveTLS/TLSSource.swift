@@ -102,7 +102,7 @@ package final class TLSSource: Sendable {
         (settings.keyFiles.map(PrivateFile.stamp), settings.trustFiles.map(PrivateFile.stamp))
     }
 
-    /// Does so on another thread, since a disk may stand still. Nothing happens while an earlier call is under way.
+    /// Does so on another thread, since a disk may stall. Nothing happens while an earlier call is under way.
     package func refreshAside(_ completion: @escaping @Sendable (Change) -> Void = { _ in }) {
         guard !isLooking.exchange(true, ordering: .acquiring) else { return }
         do {

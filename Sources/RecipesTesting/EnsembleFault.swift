@@ -5,9 +5,9 @@
 public enum EnsembleFault: String, CaseIterable, Hashable, Sendable {
     /// The leader's process dies.
     case leaderKilled
-    /// The leader's process stands still, as in a long pause for memory or a debugger; others replace it after two seconds.
+    /// The leader's process is paused, as in a long pause for memory or a debugger; others replace it after two seconds.
     case leaderPaused
-    /// The leader's disk stands still, its process does not; others replace it after two seconds.
+    /// The leader's disk stalls, its process does not; others replace it after two seconds.
     case leaderDiskStopped
     /// The leader loses its connections to the other servers, not those to its clients.
     case leaderCutOff

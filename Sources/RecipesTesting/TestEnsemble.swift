@@ -59,7 +59,7 @@ public final class TestEnsemble: Sendable {
 
     /// A new session, which ``stop()`` closes.
     ///
-    /// - Parameter options: unless given, with a session timeout of five seconds, so that a server that stands still is
+    /// - Parameter options: unless given, with a session timeout of five seconds, so that a server that is paused is
     ///   left soon.
     /// - Throws: as `ZooKeeperClient.connect`.
     public func connect(
@@ -166,7 +166,7 @@ public final class TestEnsemble: Sendable {
         }
     }
 
-    /// Ends every fault: partitions heal, servers and disks that stand still go on, who is down starts again. Returns when all servers serve.
+    /// Ends every fault: partitions heal, servers and disks that are paused go on, who is down starts again. Returns when all servers serve.
     /// - Throws: `.cancelled`, and as `LocalQuorum.restart`.
     public func recover() async throws(ZooKeeperError) {
         clients.withLock { clients in

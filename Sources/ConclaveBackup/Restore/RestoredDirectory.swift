@@ -9,7 +9,7 @@ import ConclaveWire
 /// finds the data without it. Then the snapshot does, from which a server makes missing epoch files.
 package struct RestoredDirectory: Sendable {
     package let path: String
-    /// `nil` for a server that stands alone.
+    /// `nil` for a standalone server.
     package let serverID: Int64?
 
     package init(_ path: String, serverID: Int64?) {

@@ -11,7 +11,7 @@ struct BackupRun {
     let ensemble: CommitWitness?
     let console: Console
 
-    /// Decided anew for each round: a server that stands alone may become a member of an ensemble.
+    /// Decided anew for each round: a standalone server may become a member of an ensemble.
     private var witness: CommitWitness? { backup.needsWitness ? ensemble : nil }
 
     private static let pause = Duration.milliseconds(200)

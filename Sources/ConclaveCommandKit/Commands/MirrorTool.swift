@@ -137,7 +137,7 @@ package enum MirrorTool: ToolCommand {
     }
 
     private static func follow(_ mirror: inout SubtreeMirror, _ voice: Voice) async throws {
-        // Apart from the rounds, which stand still while a link is down.
+        // Apart from the rounds, which are paused while a link is down.
         let reporting = Task {
             while true {
                 try await Task.sleep(for: reportEvery)

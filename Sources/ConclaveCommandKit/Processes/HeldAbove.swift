@@ -29,7 +29,7 @@ struct HeldAbove: Sendable {
     /// Fails if the hold that is wanted can only be had when a command above this one has ended.
     ///
     /// - Parameters:
-    ///   - what: `lock`, `mastership`.
+    ///   - what: `lock`, `leadership`.
     ///   - isShared: whether it is wanted together with others who share.
     ///   - contenders: who holds and who waits; not asked for where nothing is held above.
     static func check(

@@ -139,7 +139,7 @@ package struct ElectionMachine: Sendable {
     /// - Parameters:
     ///   - zxid: the last transaction in this server's log.
     ///   - currentEpoch: the epoch whose history that log holds.
-    ///   - lostLeader: the leader that was followed until now. Its connections may look alive although it stands still, so
+    ///   - lostLeader: the leader that was followed until now. Its connections may look alive although it hangs, so
     ///     the election does not wait for its vote unless something is heard from it.
     ///   - standsAside: this server votes for others and is no candidate itself, because it could not begin to lead soon.
     package mutating func start(

@@ -24,7 +24,7 @@ package struct OwnHistory: Sendable {
     package var trail: EpochTrail
     /// Everything up to here was committed.
     package var committed: Zxid
-    /// It ends with what a server wrote that stood alone.
+    /// It ends with what a standalone server wrote.
     package var wasAlone: Bool
     /// Of the tree; `nil` if digests are off.
     package var digest: Int64?

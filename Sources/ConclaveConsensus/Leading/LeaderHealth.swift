@@ -54,6 +54,6 @@ struct Starvation: Sendable {
         if goodBeats >= EnsembleOptions.beatsPerTimeout { hasBeenWell = true }
     }
 
-    /// For how long it has starved. A single wait does not count, however long: the whole machine may have stood still.
+    /// For how long it has starved. A single wait does not count, however long: the whole machine may have paused.
     var milliseconds: Int64 { hasBeenWell && row.beats > 1 ? row.milliseconds : 0 }
 }

@@ -121,7 +121,7 @@ extension LeaderMachine {
 
     private mutating func considerEpochAcks(now: Instant) {
         guard phase == .awaitingEpochAcks, quorum.decides(supporters.contains) else { return }
-        // Servers that have lost their disks rely on it, and a leader that stood still has had no tick yet.
+        // Servers that have lost their disks rely on it, and a leader that paused has had no tick yet.
         guard now < phaseDeadline else { return stepDown(tooLate) }
         phase = .savingCurrentEpoch
         naming?.propose(in: epoch, behind: own.lastZxid, by: options.myID, quorum: quorum)

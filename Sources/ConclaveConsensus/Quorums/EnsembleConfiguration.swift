@@ -71,7 +71,7 @@ package struct EnsembleConfiguration: Equatable, Sendable {
         (self.groups, self.weights, groupWeights) = try Self.hierarchy(groups, weights, voters)
     }
 
-    /// Of a server that stands alone: there is nobody to find, and nobody to ask.
+    /// Of a standalone server: there is nobody to find, and nobody to ask.
     package static let alone = EnsembleConfiguration()
 
     private init() {

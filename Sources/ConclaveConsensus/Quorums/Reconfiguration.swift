@@ -34,7 +34,7 @@ package struct Reconfiguration: Equatable, Sendable {
     ///   - committed: the configuration in force.
     ///   - lastSeen: the newest one known, which is another while a change is under way.
     ///   - zxid: of the transaction that makes the change; its version.
-    ///   - standaloneEnabled: whether a server may stand alone, which an ensemble must then not shrink to.
+    ///   - standaloneEnabled: whether a server may run standalone, which an ensemble must then not shrink to.
     ///   - needsClientPorts: whether a server that joins names one. That is a plain port, which an ensemble with TLS does without.
     /// - Throws: `.reconfigurationInProgress`, `.badVersion`, `.badArguments`, looked for in this order.
     /// - Source: QuorumProtocol.md, section 11; PrepRequestProcessor.

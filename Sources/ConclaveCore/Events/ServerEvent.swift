@@ -19,7 +19,7 @@ public struct ServerEvent: Hashable, Sendable {
     public let message: String
     /// How long it took, for ``Kind/snapshotWritten`` and ``Kind/diskSlow``.
     public let duration: Duration?
-    /// The server's number in its ensemble; `nil` if it stands alone.
+    /// The server's number in its ensemble; `nil` if it is standalone.
     public let server: ServerID?
 
     /// Makes an event. Control characters in the message are replaced.

@@ -33,7 +33,7 @@ struct Lineage: Sendable {
         stored = data.lineage
         (saved, committed, noted) = (stored.record, stored.committed, stored.committed)
         random = SeededRandom(seed: stored.seed)
-        // Only servers that stand alone write in epoch 0.
+        // Only standalone servers write in epoch 0.
         let wasAlone = last > .zero && last.epoch == 0 && data.epochs.current == 0
         let found = stored.record?.asFound(inEpoch: data.epochs.current)
         record = found ?? HistoryRecord(.unnamed, wasAlone ? .alone : .ensemble)

@@ -61,7 +61,7 @@ extension ServerDriver {
     }
 
     func received(_ bytes: Span<UInt8>, on id: ConnectionID) {
-        // The process may have stood still since the turn began, and a lease have ended meanwhile.
+        // The process may have paused since the turn began, and a lease have ended meanwhile.
         replica.received(bytes, on: id, at: exactMoment)
     }
 

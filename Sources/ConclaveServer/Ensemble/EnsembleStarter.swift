@@ -5,7 +5,7 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveWire
 
-/// What the start of a server of an ensemble needs beyond that of one that stands alone.
+/// What the start of a server of an ensemble needs beyond that of a standalone server.
 enum EnsembleStarter {
     /// Starts a server. A member of an ensemble whose own address is not there yet waits for it.
     ///

@@ -1,10 +1,10 @@
 import Synchronization
 
 /// Holds the two threads of one server up, or ends them, from outside: what SIGSTOP and SIGKILL do to a process, and what a disk
-/// does that stands still.
+/// does that is paused.
 ///
 /// The storage thread passes before each order. The loop's thread passes only when it is told to: a loop that is held up orders
-/// nothing, so both stand still then.
+/// nothing, so both are paused then.
 final class FaultGate: Sendable {
     private let process = ThreadGate()
     private let disk = ThreadGate()
@@ -20,7 +20,7 @@ final class FaultGate: Sendable {
     /// - Returns: `false` if the server has been killed: nothing more must be done.
     func pass() -> Bool { process.pass() }
 
-    /// As ``pass()``, for the storage thread, which also waits while the disk stands still.
+    /// As ``pass()``, for the storage thread, which also waits while the disk stalls.
     func passDisk() -> Bool { disk.pass() && process.pass() }
 
     /// Holds up a process that runs.
@@ -30,7 +30,7 @@ final class FaultGate: Sendable {
     /// Lets the process go on.
     func open() { process.open() }
 
-    /// Has the disk stand still: what it is doing at the moment is the last thing for now.
+    /// Has the disk stall: what it is doing at the moment is the last thing for now.
     func shutDisk() { _ = disk.shut() }
 
     /// Lets the disk go on.

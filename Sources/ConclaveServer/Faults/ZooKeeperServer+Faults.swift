@@ -17,7 +17,7 @@ extension ZooKeeperServer {
     }
 
     /// Holds loop and storage up, as SIGSTOP would: the system goes on taking connections and bytes for the server, which does
-    /// not look at them. Returns when it stands still.
+    /// not look at them. Returns when it is paused.
     package func pause() async {
         guard gate.shut() else { return }
         await withCheckedContinuation { waiter in
@@ -31,7 +31,7 @@ extension ZooKeeperServer {
     /// Lets it go on.
     package func resume() { gate.open() }
 
-    /// Has its disk stand still, as a disk does whose power or network is gone: the server runs on, and nothing more is written,
+    /// Has its disk stall, as a disk does whose power or network is gone: the server runs on, and nothing more is written,
     /// synced or read.
     package func stopDisk() { gate.shutDisk() }
 
@@ -47,7 +47,7 @@ extension ZooKeeperServer {
         await loop.perform { [driver] in driver.withValue { $0.peers?.sever(from: ports) } }
     }
 
-    /// As ``sever(from:)``, without waiting: for a server that stands still, when it goes on.
+    /// As ``sever(from:)``, without waiting: for a server that is paused, when it goes on.
     package func severLater(from ports: Set<UInt16>) {
         loop.submit { [driver] in driver.withValue { $0.peers?.sever(from: ports) } }
     }
@@ -66,7 +66,7 @@ extension ZooKeeperServer {
     /// Whether it has ended, however.
     var hasEnded: Bool { ending.outcome.value != nil }
 
-    /// Which epoch it has promised to follow; `nil` if it stands alone.
+    /// Which epoch it has promised to follow; `nil` if it is standalone.
     func epoch() async -> Int64? {
         await loop.perform { [driver] in driver.withValue { $0.replica.phase == .alone ? nil : $0.replica.currentEpoch }
         }

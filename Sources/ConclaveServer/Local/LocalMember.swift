@@ -62,7 +62,7 @@ struct LocalMember: Sendable {
         }
     }
 
-    /// It is up and does not stand still.
+    /// It is up and is not paused.
     var isRunning: Bool {
         if case .running = phase { true } else { false }
     }

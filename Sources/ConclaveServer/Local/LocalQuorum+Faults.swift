@@ -53,7 +53,7 @@ extension LocalQuorum {
     }
 
     /// Holds a server up, as `kill -STOP` would: the system takes connections and bytes for it, but it does nothing with them, and
-    /// its disk rests. Returns when it stands still.
+    /// its disk rests. Returns when it is paused.
     public func pause(_ id: ServerID) async throws(ZooKeeperError) {
         guard case .running(let server) = try member(id).phase else { return }
         await server.pause()
@@ -64,7 +64,7 @@ extension LocalQuorum {
         }
     }
 
-    /// Lets a server go on that stands still.
+    /// Resumes a paused server.
     public func resume(_ id: ServerID) throws(ZooKeeperError) {
         guard case .paused(let server) = try member(id).phase else { return }
         board.change { state in
@@ -75,7 +75,7 @@ extension LocalQuorum {
         server.resume()
     }
 
-    /// Has the disk of a server stand still: the server runs on, and nothing more is written or synced until ``resumeDisk(of:)``.
+    /// Stalls the disk of a server: the server runs on, and nothing more is written or synced until ``resumeDisk(of:)``.
     ///
     /// Others replace a leader after two seconds. A server that is killed starts again with a disk that works.
     public func stopDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.stopDisk() }
@@ -87,7 +87,7 @@ extension LocalQuorum {
 
     /// Cuts servers off from others: their connections are cut and refused until ``heal()``. Clients still reach them all.
     ///
-    /// Cuts add up. Connections that a server has dialled which stands still are cut when it goes on.
+    /// Cuts add up. Connections that a paused server has dialled are cut when it goes on.
     /// - Parameters:
     ///   - group: who is on one side.
     ///   - others: who is on the other side; `nil` for all the rest. Who is on both sides keeps its connections to itself.

@@ -130,7 +130,7 @@ public final class LocalQuorum: Sendable {
 
     /// Who leads; `nil` while there is none.
     ///
-    /// A leader that stands still or is cut off goes on being the one until another has been elected.
+    /// A leader that is paused or is cut off goes on being the one until another has been elected.
     public var leader: ServerID? { board.now.leader }
 
     /// Returns when one of the servers leads.
@@ -144,7 +144,7 @@ public final class LocalQuorum: Sendable {
         }
     }
 
-    /// Returns when every server that runs, and does not stand still, serves clients, and all of them follow one leader. Without
+    /// Returns when every server that runs, and is not paused, serves clients, and all of them follow one leader. Without
     /// a quorum that is never.
     ///
     /// - Throws: `.cancelled`; the error that ended a server, as ``ZooKeeperServer/untilStopped()``; `.storageFailure` if
@@ -180,7 +180,7 @@ public final class LocalQuorum: Sendable {
         }
     }
 
-    /// Stops all servers in an orderly way, also those that stand still, and removes a temporary directory. May be called
+    /// Stops all servers in an orderly way, also those that are paused, and removes a temporary directory. May be called
     /// repeatedly. Not affected by cancellation.
     public func stop() async {
         board.change { $0.isStopped = true }

@@ -25,7 +25,7 @@ package struct StoredLineage: Sendable {
 }
 
 extension Store {
-    /// Takes the place of ``recover(into:)`` for a server that stands alone, and gives a history without an id one.
+    /// Takes the place of ``recover(into:)`` for a standalone server, and gives a history without an id one.
     ///
     /// - Throws: also if the files are those of one voter among several, or the folder of logs is not the one of the last run.
     package mutating func recoverAlone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {

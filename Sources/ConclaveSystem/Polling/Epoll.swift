@@ -10,7 +10,7 @@ import Musl
 
 /// Linux: epoll(7), level triggered, with a timerfd(2) for deadlines.
 ///
-/// The time-out of epoll_wait(2) stands still while the machine is suspended; a timer descriptor on CLOCK_BOOTTIME does
+/// The time-out of epoll_wait(2) does not advance while the machine is suspended; a timer descriptor on CLOCK_BOOTTIME does
 /// not, so a deadline that passed during a suspend is noticed at once afterwards. The timer is only set again when a
 /// deadline lies before the one it is set for, or when that has passed: most turns make no call for it.
 package struct Epoll: Poller, ~Copyable {

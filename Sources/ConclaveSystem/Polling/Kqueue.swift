@@ -7,7 +7,7 @@ import Darwin
 /// kqueue tells of errors only through a filter. So a descriptor without an interest keeps a read filter that is edge triggered,
 /// of whose events only errors are passed on.
 ///
-/// The time-out of kevent(2) stands still while the machine is suspended; so no wait is longer than a second, and a
+/// The time-out of kevent(2) does not advance while the machine is suspended; so no wait is longer than a second, and a
 /// deadline that passed during a suspend is noticed within that time afterwards.
 package struct Kqueue: Poller, ~Copyable {
     private let queue: FileDescriptor

@@ -31,7 +31,7 @@ extension ConfigurationKey {
         ),
         .file(
             "conclave.ignoreListedClientPort", .flag(\.security.ignoresListedPort), "`false`",
-            "only `clientPort` opens a plain port, not the line `server.N`. A [reconfiguration](Resizing.md) can write it"
+            "only `clientPort` opens a plain port, not the line `server.N`. A [reconfiguration](Reconfiguration.md) can write it"
         ),
         .property(
             "ssl.authProvider", .optionalText(\.security.certificateProvider), "`x509`",

@@ -204,7 +204,7 @@ extension ConfigurationKey {
             "allow `digest` authentication, with a name and a password"),
         .property(
             "DigestAuthenticationProvider.superDigest", .special(.superDigest), "none",
-            "who may do everything; see [Reconfiguration](Resizing.md) for the form"),
+            "who may do everything; see [Reconfiguration](Reconfiguration.md) for the form"),
         .property(
             "DigestAuthenticationProvider.digestAlg", .special(.digestAlgorithm), "`SHA1`",
             "how a name and a password become an id: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. The same on all servers; "

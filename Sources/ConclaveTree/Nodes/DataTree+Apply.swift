@@ -47,7 +47,7 @@ extension DataTree {
         case .setData, .reconfig: changed = applySetData(record, path, data, header, &effects)
         case .create, .create2, .createContainer, .createTTL:
             changed = applyCreate(record, path, data, acl ?? [], header, &effects)
-        case .delete, .deleteContainer: applyDelete(path, header.zxid, &effects)
+        case .delete, .deleteContainer: applyDelete(path, header, &effects)
         case .setACL: changed = applySetACL(path, acl ?? [], record.number)
         default: break
         }
@@ -148,13 +148,17 @@ extension DataTree {
 
     // MARK: Delete
 
-    private mutating func applyDelete(_ bytes: Span<UInt8>, _ zxid: Zxid, _ effects: inout TreeEffects) {
+    private mutating func applyDelete(_ bytes: Span<UInt8>, _ header: TransactionHeader, _ effects: inout TreeEffects) {
+        let zxid = header.zxid
         guard let parent = parentSlot(of: bytes) else { return }
         // Even if the node is gone already: whoever sets watches again must see that a child went (ZOOKEEPER-3125).
         advanceChildZxid(
             of: parent, zxid, isCounted: Self.isCounted(bytes.extracting(0..<(Self.nameStart(of: bytes) - 1))))
         guard let slot = lookUp(bytes, UInt32(truncatingIfNeeded: hash(bytes))) else { return }
         if childCount(of: NodeIndex(rawValue: slot)) > 0 { deleteDescendants(of: slot, zxid, &effects) }
+        if nodes[slot].owner != OwnerTable.persistent {
+            departures.deleted(slot, before: DepartureTimes.successor(of: slot, in: self), at: header.timeMilliseconds)
+        }
         deleteLeaf(slot, bytes, &effects)
     }
 
@@ -246,8 +250,8 @@ extension DataTree {
     private mutating func closeSession(
         _ header: TransactionHeader, _ paths: [NodePath], _ effects: inout TreeEffects
     ) {
-        for path in paths { applyDelete(path.utf8.span, header.zxid, &effects) }
-        for path in ephemerals(of: header.session) { applyDelete(path.utf8.span, header.zxid, &effects) }
+        for path in paths { applyDelete(path.utf8.span, header, &effects) }
+        for path in ephemerals(of: header.session) { applyDelete(path.utf8.span, header, &effects) }
         sessions[header.session] = nil
         owners.forget(header.session)
         effects.record(.sessionClosed(header.session))

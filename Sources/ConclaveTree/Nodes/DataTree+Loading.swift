@@ -171,7 +171,7 @@ extension DataTree {
     ///     snapshot a fuzzy one: comparisons rest until that transaction has been replayed.
     package mutating func finishLoading(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?) -> [LoadProblem] {
         listLoaded()
-        lastProcessed = zxid
+        (lastProcessed, departures) = (zxid, DepartureTimes(knownAfter: zxid))
         let state = loading ?? LoadingState()
         loading = nil
         var problems = state.unknownKeys.map { LoadProblem.unknownACLKey($0) }

@@ -30,6 +30,7 @@ package struct DataTree: Sendable {
     package internal(set) var nodeCount = 0
     /// The bytes of all paths and data.
     package internal(set) var approximateDataSize = 0
+    package internal(set) var departures = DepartureTimes()
 
     var nodes = ChunkedArray<NodeRecord>()
     var sides = ChunkedArray<SideRecord>()

@@ -39,6 +39,12 @@ package enum ConsoleWrite {
         guard (try? decoder.nextFrame()) != nil else { return .unreachable }
         guard let frame = try? decoder.nextFrame() else { return .connectionLoss }
         var reader = ByteReader(decoder.buffer, in: frame)
-        return (try? ReplyHeader(from: &reader))?.error ?? .connectionLoss
+        guard let header = try? ReplyHeader(from: &reader) else { return .connectionLoss }
+        // A failed multi has no error in its header. No other reply begins as its list of failures does.
+        guard header.error == .ok, let results = try? reader.readMultiResults(), case .failed? = results.first else {
+            return header.error
+        }
+        for case .failed(let code) in results where code != .ok { return code }
+        return .ok
     }
 }

@@ -216,7 +216,7 @@ let package = Package(
                 "ConclaveConsensus",
                 "ConclaveReplica",
                 "ConclaveSystem",
-                "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree",
+                "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree", "Recipes",
             ],
             swiftSettings: strict),
         .testTarget(

@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 
 /// Every limit of the recipes, besides those that an argument sets. The manual's page of limits is made from them.
 package enum RecipeLimits {
@@ -114,7 +115,7 @@ package enum RecipeLimits {
     // MARK: Configuration
 
     package static let history = Limit(
-        "revisions, or versions of a set, that are kept", 10_000, .nodes,
+        "revisions, or versions of a set, that are kept", VersionName.historyLimit, .nodes,
         beyond: "Only this many are kept, whatever is configured.",
         reason: "Every publication lists their names.")
 

@@ -1,3 +1,5 @@
+import RecipeLayouts
+
 /// The data of a count barrier's node: how many must come, and which of the last rounds were broken.
 ///
 /// ```
@@ -22,7 +24,7 @@ package struct CountBarrierValue: Hashable, Sendable {
     package init?(_ bytes: [UInt8]) {
         guard let text = String(validating: bytes, as: UTF8.self) else { return nil }
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-        guard let count = lines.first.flatMap({ Int($0) }), count >= 1 else { return nil }
+        guard let count = RecipeMarks.barrierCount(bytes) else { return nil }
         self.count = count
         brokenRounds = []
         guard lines.count > 1 else { return }

@@ -21,7 +21,7 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
 
     package static let readyName = RecipeMarks.readyName
     /// What `ready` says when a member has gone before all were there.
-    package static let broken = Array("broken".utf8)
+    package static let broken = RecipeMarks.broken
 
     package var ready: String { NodePath.text(of: Self.readyName, below: path) }
     package var own: String { NodePath.text(of: member, below: path) }

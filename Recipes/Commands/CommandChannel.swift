@@ -114,7 +114,7 @@ public struct CommandChannel: Sendable {
                         if let own = names.first(where: { $0.contains(id.text) }) { return try accept(own, attempt) }
                     }
                     let node = try await attempt.client.create(
-                        NodePath.text(of: "_c_\(id.text)-cmd-", below: commandsPath), data,
+                        NodePath.text(of: "_c_\(id.text)-\(ContenderMarks.command)", below: commandsPath), data,
                         mode: .persistentSequential, acl: acl)
                     return try accept(NodeName(ofNodeAt: node.path).text, attempt)
                 } catch let error where error.code == .noNode {

@@ -1,4 +1,5 @@
 public import ConclaveCore
+import RecipeLayouts
 
 /// What a subscriber says of the newest revision that it has taken.
 ///
@@ -22,18 +23,8 @@ public struct ConfigurationAcknowledgement: Hashable, Sendable {
 
     /// Reads a subscriber's node; `nil` if it holds something else.
     init?(subscriber: String, bytes: [UInt8]) {
-        let words = String(decoding: bytes, as: UTF8.self).split(separator: " ", maxSplits: 3)
-        guard words.count >= 3, let version = Int32(words[0]), let zxid = UInt64(words[1], radix: 16) else {
-            return nil
-        }
-        switch words[2] {
-        case "applied": refusal = nil
-        case "refused": refusal = words.count > 3 ? String(words[3]) : ""
-        default: return nil
-        }
-        self.subscriber = subscriber
-        self.version = version
-        self.zxid = Zxid(rawValue: Int64(bitPattern: zxid))
+        guard let record = RecipeRecords.Acknowledgement(bytes) else { return nil }
+        self.init(subscriber: subscriber, version: record.version, zxid: record.zxid, refusal: record.refusal)
     }
 
     var bytes: [UInt8] {

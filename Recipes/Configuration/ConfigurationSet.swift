@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// Several values that are switched at once: every reader sees all of one version.
 ///

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 extension SharedConfiguration {
     /// The revisions that are kept, the newest first; those that are no values of this type are left out.

@@ -33,7 +33,7 @@ package struct ContenderName: Hashable, Sendable {
     /// The last sequence number that an attempt accepts: a million below the end of the parent's counter.
     ///
     /// Beyond the end a newcomer's number would be negative and sort before the holder's.
-    package static let lastSequence = Int32.max - 1_000_000
+    package static let lastSequence = SequentialName.lastNumber
 
     /// A number that is not negative, as servers append it.
     static func digits(of sequence: Int32) -> String {

@@ -49,6 +49,7 @@ public struct Contenders: Sendable {
         let names = children.compactMap(ContenderName.init).sorted()
         var contenders: [Contender] = []
         var onlySharedBefore = true
+        var firstSequence: Int32?
         var rest = names[...]
         while !rest.isEmpty, contenders.count < limit {
             let chunk = rest.prefix(min(RecipeLimits.readBatch.value, limit - contenders.count))
@@ -57,7 +58,9 @@ public struct Contenders: Sendable {
             for (name, answer) in zip(chunk, answers) {
                 // What belongs to no session is none, but another recipe's node whose name ends in a number.
                 guard case .data(let node) = answer, node.stat.isOfSession else { continue }
-                let isHolder = contenders.isEmpty || name.isShared && onlySharedBefore
+                if contenders.isEmpty { firstSequence = name.sequence }
+                // Curator gives the read lock of a writer the writer's number.
+                let isHolder = name.sequence == firstSequence || name.isShared && onlySharedBefore
                 if !name.isShared { onlySharedBefore = false }
                 contenders.append(
                     Contender(

@@ -1,11 +1,12 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// Being asked to give something up, in the way of Curator's `Revoker`: the request is written over the data of the
 /// holder's node.
 enum Revocation {
-    static let message = Array("__REVOKE__".utf8)
+    static let message = ContenderMarks.revocation
 
     /// Writes the request; `false` if the node has gone.
     static func request(_ path: String, with client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {

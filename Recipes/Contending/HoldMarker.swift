@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 
 /// The name of a node that says: a hold lasts, and if it ends without a release, the next one has to wait.
 ///
@@ -27,7 +28,7 @@ package struct HoldMarker: Hashable, Sendable {
         // Rounded up: a delay is never shorter than it was asked for.
         let fraction = (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000
         delayMilliseconds = min(Self.limitMilliseconds, max(0, seconds * 1_000 + fraction))
-        text = "_c_\(id)-held-\(delayMilliseconds)ms"
+        text = "_c_\(id)\(ContenderMarks.held)\(delayMilliseconds)ms"
     }
 
     /// Reads a child's name; `nil` if it is no marker.
@@ -35,7 +36,7 @@ package struct HoldMarker: Hashable, Sendable {
         // Contenders' names end in digits, so a look at the last byte passes nearly all of them over.
         guard text.utf8.last == UInt8(ascii: "s") else { return nil }
         let name = Array(text.utf8)
-        let (head, word, tail) = (Array("_c_".utf8), Array("-held-".utf8), Array("ms".utf8))
+        let (head, word, tail) = (Array("_c_".utf8), Array(ContenderMarks.held.utf8), Array("ms".utf8))
         let start = head.count + 36
         guard name.count > start + word.count + tail.count, name.starts(with: head),
             name[start..<(start + word.count)].elementsEqual(word), name.suffix(tail.count).elementsEqual(tail),

@@ -1,4 +1,5 @@
 import ConclaveClient
+import RecipeLayouts
 
 /// The identity of one attempt to acquire: 128 bits that appear in the name of the node it makes.
 ///
@@ -26,6 +27,9 @@ package struct AttemptID: Hashable, Sendable {
 
     /// The id for competing once more after the node of this attempt has gone.
     package var next: AttemptID { AttemptID(high: high, low: low &+ 1) }
+
+    /// With the mark that tells Conclave's leases from Curator's. 98 bits of the text stay random.
+    var forLease: AttemptID { AttemptID(high: LeaseMarks.idPrefix << 40 | high & 0xFF_FFFF_FFFF, low: low) }
 
     /// Whether the bytes have the form of ``text``.
     static func isText(_ bytes: [UInt8]) -> Bool {

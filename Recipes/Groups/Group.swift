@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// A group whose members come and go with their sessions.
 ///
@@ -37,7 +38,7 @@ public struct Group: Sendable {
     let acl: [ACL]
 
     /// What kazoo's `Party` puts behind the random part of a name, and by which it tells its nodes from others.
-    static let partyMark = "__party__"
+    static let partyMark = RecipeMarks.party
 
     /// A group at a path, which is created when it is first joined.
     ///

@@ -1,13 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 
 /// The persistent nodes of a ``ProgressBoard``: the last reports of workers that have ended, and the tally of those that were
 /// removed.
 ///
 /// The tally is a finished worker's report, so that whoever does not know its name still shows the right sums.
 struct ProgressRecords: Sendable {
-    static let tallyName = ".removed-workers"
+    static let tallyName = RecipeMarks.tallyName
 
     let group: Group
     /// How many records stay.

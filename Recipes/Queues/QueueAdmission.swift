@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 
 /// Decides whether items may be put: whether the queue has room and numbers left for them.
 ///
@@ -60,11 +61,7 @@ struct QueueAdmission {
 
     /// Whether the next child of a node gets a number that an item may have.
     static func hasNumbers(_ queue: Stat?) -> Bool {
-        queue.map { nextNumber(of: $0) <= QueueItemName.lastSequence } ?? true
+        queue.map { SequentialName.nextNumber(below: $0) <= QueueItemName.lastSequence } ?? true
     }
 
-    /// The number of a node's next child: `cversion` is twice the number of children ever made, less the number of those there are.
-    static func nextNumber(of queue: Stat) -> Int32 {
-        Int32(UInt32(bitPattern: queue.cversion &+ queue.numChildren) >> 1)
-    }
 }

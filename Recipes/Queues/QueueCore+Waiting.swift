@@ -118,7 +118,7 @@ extension QueueCore {
             // Whatever is wrong with it, the search finds out.
             if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
             if settings.ordering == .arrival, let prefix = settings.layout.prefix(for: .atTheEnd) {
-                look.nextName = prefix + ContenderName.digits(of: QueueAdmission.nextNumber(of: children.stat))
+                look.nextName = prefix + ContenderName.digits(of: SequentialName.nextNumber(below: children.stat))
             }
             return look
         }

@@ -13,34 +13,17 @@ public enum QueueLayout: Hashable, Sendable, CaseIterable {
     case kazoo
 
     /// What stands before the number that the server appends; `nil` if the layout cannot express the place.
-    package func prefix(for place: ItemPlace) -> String? {
-        switch (self, place) {
-        case (.zooKeeper, .atTheEnd): QueueMarks.zooKeeper
-        case (.curator, .atTheEnd): QueueMarks.curator
-        case (.kazoo, .atTheEnd): QueueMarks.kazoo + "100-"
-        case (.curator, .priority(let priority)):
-            QueueMarks.curator + (priority < 0 ? "0" : "1") + Self.hex(UInt64(UInt32(bitPattern: priority)))
-        case (.kazoo, .priority(let priority)):
-            (0...999).contains(priority) ? QueueMarks.kazoo + Self.padded(String(priority), to: 3) + "-" : nil
-        case (.curator, .due(let milliseconds)):
-            milliseconds < 0 ? nil : QueueMarks.curator + "|" + Self.hex(UInt64(milliseconds)) + "|"
-        case (.zooKeeper, .priority), (.zooKeeper, .due), (.kazoo, .due): nil
-        }
-    }
+    package func prefix(for place: ItemPlace) -> String? { nodes.prefix(for: place) }
 
     /// An item as a node's data.
-    package func data(for item: [UInt8]) -> [UInt8] {
+    package func data(for item: [UInt8]) -> [UInt8] { nodes.data(for: item) }
+
+    private var nodes: ItemLayout {
         switch self {
-        case .zooKeeper, .kazoo: item
-        case .curator: CuratorEnvelope.seal([item])
+        case .zooKeeper: .zooKeeper
+        case .curator: .curator
+        case .kazoo: .kazoo
         }
-    }
-
-    /// Java's `%08X`: upper case, at least eight digits.
-    private static func hex(_ value: UInt64) -> String { padded(String(value, radix: 16, uppercase: true), to: 8) }
-
-    private static func padded(_ digits: String, to width: Int) -> String {
-        String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
 }
 

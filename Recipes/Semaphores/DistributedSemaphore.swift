@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// A limited number of leases for all clients of an ensemble.
 ///
@@ -170,9 +171,15 @@ public struct DistributedSemaphore: Sendable {
     ///
     /// - Parameter limit: how many of each kind to read.
     public func contenders(limit: Int = Contenders.defaultListLimit) async throws(ZooKeeperError) -> [Contender] {
-        let holders = try await Contenders(sessions, at: plan.leases).list(limit: limit)
+        var holders = try await Contenders(sessions, at: plan.leases).list(limit: limit)
         let waiters = try await Contenders(sessions, at: plan.locks).list(limit: limit)
-        return holders.map { $0.asLease(holds: true, position: $0.position) }
+        if let lease = holders.max(by: { $0.token < $1.token }), let head = waiters.first,
+            LeaseMarks.isPending(
+                NodePath(lease.path).name, (lease.session, lease.token.zxid), head: (head.session, head.token.zxid))
+        {
+            holders.removeAll { $0 == lease }
+        }
+        return holders.enumerated().map { $1.asLease(holds: true, position: $0) }
             + waiters.map { $0.asLease(holds: false, position: holders.count + $0.position) }
     }
 

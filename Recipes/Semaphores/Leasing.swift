@@ -52,7 +52,7 @@ final class Leasing {
         self.attempt = attempt
         self.plan = plan
         self.permits = permits
-        id = AttemptID(drawnBy: attempt.client)
+        id = AttemptID(drawnBy: attempt.client).forLease
         leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
         let role = LocalLine.Role(isShared: false, looksShared: false)
         lookout = QueueLookout(

@@ -20,6 +20,7 @@ static const unsigned char js[] = {
 #embed "Page/ensemble.js" suffix(, )
 #embed "Page/tree.js" suffix(, )
 #embed "Page/sessions.js" suffix(, )
+#embed "Page/recipes-actions.js" suffix(, )
 #embed "Page/recipes.js" suffix(, )
 #embed "Page/console.js" suffix(, 0)
 };

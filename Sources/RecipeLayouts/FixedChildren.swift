@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// The children with fixed names that a recipe keeps below its path. NodeLayouts.md draws them.
-package protocol FixedChildren: RawRepresentable<String>, Sendable {}
+package protocol FixedChildren: RawRepresentable<String>, CaseIterable, Sendable {}
 
 extension FixedChildren {
     /// A slash and the name.
@@ -27,5 +27,7 @@ package enum PartitionerChild: String, FixedChildren { case members, assigner, a
 package enum ScheduleChild: String, FixedChildren { case state, control, schedulers }
 package enum SemaphoreChild: String, FixedChildren { case locks, leases }
 package enum WorkerSlotsChild: String, FixedChildren { case slots, queue }
+/// kazoo's `LockingQueue`: the items, and a claim of the same name for each one that is taken.
+package enum LockingQueueChild: String, FixedChildren { case entries, taken }
 /// These lie beside the queue, below the node with ``QueueMarks/stateSuffix``.
 package enum QueueStateChild: String, FixedChildren { case claims, marks, takers, putters }

@@ -12,7 +12,7 @@ package enum QueueMarks {
     package static let deadSuffix = "-dead"
 
     package static func beginsAsItem(_ name: ArraySlice<UInt8>) -> Bool {
-        [zooKeeper, curator, kazoo].contains { name.starts(with: $0.utf8) }
+        name.starts(with: zooKeeper.utf8) || name.starts(with: curator.utf8) || name.starts(with: kazoo.utf8)
     }
 
     /// Whether clients of a queue wait below this path, with nodes like those of a lock.

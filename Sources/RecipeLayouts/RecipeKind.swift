@@ -1,6 +1,38 @@
-/// The recipes that one child reveals, in the layouts of Conclave, Curator and kazoo. Console and metrics use the raw values.
-package enum RecipeKind: String, Sendable {
+/// The recipes that nodes reveal, in the layouts of Conclave, Curator and kazoo. Console and metrics use the raw values.
+package enum RecipeKind: String, CaseIterable, Sendable {
     case lock, election, semaphore, queue, configuration, progress
+    case schedule, once, agreement, partitioner, commands, service, group, barrier, latch, counter, ids
+    case doubleBarrier = "double-barrier"
+    case workerIDs = "worker-ids"
+    case configurationSet = "configuration-set"
+    /// A plain value or a closed gate, which nothing reveals.
+    case value
+
+    /// A child with a fixed name.
+    package struct Part {
+        fileprivate let data: [UInt8]
+        fileprivate let revealed: RecipeKind?
+
+        /// - Parameter revealed: what its own children reveal.
+        package init(data: [UInt8], revealed: RecipeKind?) { (self.data, self.revealed) = (data, revealed) }
+    }
+
+    private static let owners: [ArraySlice<UInt8>: RecipeKind] = {
+        var owners: [ArraySlice<UInt8>: RecipeKind] = [:]
+        func add<Child: FixedChildren>(_: Child.Type, _ kind: RecipeKind) {
+            for child in Child.allCases { owners[Array(child.rawValue.utf8)[...]] = kind }
+        }
+        add(AgreementChild.self, .agreement)
+        add(CommandChannelChild.self, .commands)
+        add(ConfigurationChild.self, .configuration)
+        add(LockingQueueChild.self, .queue)
+        add(OnceChild.self, .once)
+        add(PartitionerChild.self, .partitioner)
+        add(ScheduleChild.self, .schedule)
+        add(SemaphoreChild.self, .semaphore)
+        add(WorkerSlotsChild.self, .workerIDs)
+        return owners
+    }()
 
     /// Those that have holders and waiters.
     package static let contended: [RecipeKind] = [.lock, .election, .semaphore, .queue]
@@ -17,13 +49,85 @@ package enum RecipeKind: String, Sendable {
             self = .lock
         } else if RecipeMarks.isProgressReport(data()) {
             self = .progress
+        } else if isEphemeral, ConfigurationChild.applied.isName(parent), RecipeRecords.Acknowledgement(data()) != nil {
+            self = .configuration
+        } else if isEphemeral, WorkerSlotsChild.slots.isName(parent), child.dropLast(36).last == UInt8(ascii: "_") {
+            self = .workerIDs
         } else {
             return nil
         }
     }
 
+    /// The recipe that has a child of this name. The names are common words, so see ``isConfirmed(by:)``.
+    package init?(withPart name: ArraySlice<UInt8>) {
+        guard let kind = Self.owners[name] else { return nil }
+        self = kind
+    }
+
+    /// The recipe of a node whose children reveal none by themselves.
+    ///
+    /// - Parameters:
+    ///   - child: one of them; an ephemeral one if there is one.
+    ///   - has: whether there is a child of this name.
+    package init?(
+        data: [UInt8], child: (name: ArraySlice<UInt8>, data: [UInt8], isEphemeral: Bool)?, has: (String) -> Bool
+    ) {
+        let count = RecipeMarks.barrierCount(data)
+        if data == RecipeMarks.sequentialIDs {
+            self = .ids
+        } else if let version = VersionName(String(decoding: data, as: UTF8.self)), has(version.text) {
+            self = .configurationSet
+        } else if RecipeMarks.counter(data) != nil {
+            self = .counter
+        } else if let child, RecipeMarks.isServiceInstance(child.data) {
+            self = .service
+        } else if let child, child.isEphemeral, ItemRank(child.name) == nil {
+            self = count != nil ? .barrier : has(RecipeMarks.readyName) ? .doubleBarrier : .group
+        } else if let child, count != nil, child.data.isEmpty {
+            self = .latch
+        } else {
+            return nil
+        }
+    }
+
+    /// Whether the children of a node are enough for this recipe. Empty containers go, so few parts are always there.
+    package func isConfirmed(by find: @escaping (String) -> Part?) -> Bool {
+        func part(_ child: some FixedChildren) -> Part? { find(child.rawValue) }
+        func count<Child: FixedChildren>(_: Child.Type) -> Int { Child.allCases.count { part($0) != nil } }
+        func data(_ child: some FixedChildren, has key: String) -> Bool {
+            part(child)?.data.firstRange(of: "\"\(key)\"".utf8) != nil
+        }
+        switch self {
+        case .semaphore:
+            guard let leases = part(SemaphoreChild.leases) else { return false }
+            return leases.revealed == .semaphore || part(SemaphoreChild.locks)?.revealed == .lock
+        case .configuration: return ConfigurationChild.allCases.contains { part($0)?.revealed == .configuration }
+        case .queue: return count(LockingQueueChild.self) == 2
+        case .schedule:
+            return data(ScheduleChild.state, has: "runs")
+                || part(ScheduleChild.schedulers) != nil && count(ScheduleChild.self) > 1
+        case .once: return part(OnceChild.runners)?.revealed == .lock || count(OnceChild.self) == 2
+        case .agreement: return part(AgreementChild.inboxes) != nil && count(AgreementChild.self) > 1
+        case .partitioner:
+            return data(PartitionerChild.assignment, has: "owners")
+                || part(PartitionerChild.assigner) != nil && count(PartitionerChild.self) > 1
+        case .commands:
+            return part(CommandChannelChild.commands)?.revealed == .commands || count(CommandChannelChild.self) > 1
+        case .workerIDs: return part(WorkerSlotsChild.slots)?.revealed == .workerIDs
+        case .lock, .election, .progress, .service, .group, .barrier, .latch, .counter, .ids, .doubleBarrier,
+            .configurationSet, .value:
+            return false
+        }
+    }
+
+    /// Whether the children of a part with this name have children that belong to the recipe too.
+    package static func hasFolders(in part: ArraySlice<UInt8>) -> Bool {
+        owners[part] == .agreement || PartitionerChild.shares.isName(part) || CommandChannelChild.commands.isName(part)
+    }
+
     private static func kind(of name: SequentialName, in parent: ArraySlice<UInt8>, isEphemeral: Bool) -> RecipeKind? {
         if name.prefix.isEmpty, ConfigurationChild.history.isName(parent) { return .configuration }
+        if name.has(ContenderMarks.command), CommandChannelChild.commands.isName(parent) { return .commands }
         guard isEphemeral else { return QueueMarks.beginsAsItem(name.prefix) ? .queue : nil }
         if name.has(ContenderMarks.latch) { return .election }
         if name.has(ContenderMarks.lease), SemaphoreChild.leases.isName(parent) { return .semaphore }

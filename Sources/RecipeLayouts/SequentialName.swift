@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// The name of a sequential node: a prefix, and the ten digits that the server has appended.
 package struct SequentialName {
     package let prefix: ArraySlice<UInt8>
@@ -15,6 +17,14 @@ package struct SequentialName {
     /// Whether one of ``ContenderMarks`` stands before the number.
     package func has(_ mark: StaticString) -> Bool {
         prefix.suffix(mark.utf8CodeUnitCount).elementsEqual(mark.description.utf8)
+    }
+
+    /// The last number that recipes accept: a million below the end of the parent's counter.
+    package static let lastNumber = Int32.max - 1_000_000
+
+    /// The number of a node's next child: `cversion` is twice the number of children ever made, less the number of those there are.
+    package static func nextNumber(below parent: Stat) -> Int32 {
+        Int32(UInt32(bitPattern: parent.cversion &+ parent.numChildren) >> 1)
     }
 }
 

@@ -32,6 +32,22 @@ import Testing
         }
     }
 
+    @Test("A record is read with its escapes, and not at all if it is cut or nested without end")
+    func records() {
+        let whole = Array(#"{"done": 5, "x": [1.5, null, {}], "text": " é\/\"\n\ud83d\ude00 "}"#.utf8)
+        #expect(RecipeRecords.Progress(whole)?.text == " é/\"\n😀 ")
+        for length in whole.indices { #expect(RecipeRecords.Progress(Array(whole.prefix(length))) == nil) }
+        #expect(RecipeRecords.Progress([UInt8](repeating: UInt8(ascii: "["), count: 65_536)) == nil)
+    }
+
+    @Test("A lock delay shows only when the marker's holder has gone")
+    func lockDelay() {
+        let id = AttemptID(high: 1, low: 2)
+        let names = [HoldMarker(of: id, delay: .seconds(1)).text, "_c_\(id.text)-lock-0000000000"]
+            .map { Array($0.utf8)[...] }
+        #expect(!ContenderMarks.hasLockDelay(among: names) && ContenderMarks.hasLockDelay(among: [names[0]]))
+    }
+
     @Test("A node is a recipe's only if all its children are")
     func children() {
         #expect(

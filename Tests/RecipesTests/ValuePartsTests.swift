@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 import Testing
 
 @testable import Recipes

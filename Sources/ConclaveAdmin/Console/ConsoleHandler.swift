@@ -4,7 +4,6 @@ import ConclaveSystem
 import ConclaveTransport
 import ConclaveTree
 import ConclaveWire
-import RecipeLayouts
 
 /// The console's page, and what the page asks for.
 struct ConsoleHandler {
@@ -35,7 +34,9 @@ struct ConsoleHandler {
         guard context.configuration.http.showsConsole(to: connection.peer) else {
             throw HTTPError(403, "the console is shown only on the server's own machine (conclave.consoleFrom)")
         }
-        let isWrite = ["set", "create", "delete", "acl", "end-session"].contains(name)
+        let isWrite =
+            ["set", "create", "delete", "acl", "end-session"].contains(name)
+            || RecipeHandler.Action(rawValue: String(name)) != nil
         try request.require(isWrite ? "POST" : "GET")
         guard !name.isEmpty else { return connection.respond(ConsolePage.response) }
         // A page of another site cannot add a header without leave, and nothing here gives that.
@@ -58,7 +59,10 @@ struct ConsoleHandler {
             let page = try nodes.page(path(in: request), from: request.number("from").map { Int($0) })
             connection.respond(framed(page, caller))
         case "sessions": try showSessions(request, caller, connection)
-        case "recipes": connection.respond(framed(try recipesView(request, access.view(for: caller)), caller))
+        case "recipes":
+            let recipes = RecipeHandler(context: context, caller: caller)
+            let step = try recipes.page(request, metrics.recipes(), mayChange: mayChange(caller))
+            try answer(connection, caller) { step() }
         default: throw HTTPError(404, "the console has no such view")
         }
     }
@@ -81,23 +85,6 @@ struct ConsoleHandler {
         let path = request.bytes(of: "path").map(NodePath.init(utf8:)) ?? .root
         if let violation = path.violation { throw HTTPError(400, "that is no path: \(violation)") }
         return path
-    }
-
-    private func recipesView(_ request: HTTPRequest, _ view: AuthorizedTreeView) throws(HTTPError) -> JSONObject {
-        let wall = context.host.moment.wall
-        if request.bytes(of: "path") != nil {
-            let recipe = try view.find(path(in: request)).flatMap { Recipe(at: $0, view) }
-            return [
-                "recipes": [recipe].compactMap { $0.map { view.card($0, rows: AuthorizedTreeView.rowLimit, at: wall) } }
-            ]
-        }
-        guard let survey = metrics.recipes() else { return ["recipes": [JSONObject](), "isSearching": true] }
-        let (kind, start) = (request.text(of: "kind"), request.bytes(of: "under") ?? [])
-        let first = NodePath(utf8: request.bytes(of: "from") ?? [])
-        let wanted = survey.found.drop { $0.folder < first }.lazy.filter {
-            (kind == nil || $0.kind.rawValue == kind) && $0.folder.utf8.starts(with: start)
-        }
-        return view.recipesView(wanted, at: wall).adding(["isCut": survey.isCut])
     }
 
     private func showSessions(
@@ -143,6 +130,10 @@ struct ConsoleHandler {
             return try SessionEnding(context: context, caller: caller, session: session).perform(connection)
         }
         guard caller.isSignedIn else { throw HTTPError(401, "sign in to change nodes") }
+        if let action = RecipeHandler.Action(rawValue: String(operation)) {
+            let recipes = RecipeHandler(context: context, caller: caller)
+            return perform(try recipes.transaction(for: action, request), caller, connection)
+        }
         let path = try path(in: request)
         let make: ([UInt8]) -> ClientRequest
         if operation == "create" {
@@ -162,7 +153,8 @@ struct ConsoleHandler {
             }
             make = {
                 operation == "set"
-                    ? .setData(path: path, data: $0, version: version) : .delete(path: path, version: version)
+                    ? RecipeWrites.setting($0, at: path, version: version, in: context.server.tree)
+                    : .delete(path: path, version: version)
             }
         }
         connection.readBody(limitBytes: HTTPLimits.data.value) { [self] in perform(make($0), caller, connection) }

@@ -48,8 +48,17 @@ package enum HTTPLimits {
         reason: "It has to fit into a request line.")
 
     static let recipes = Limit(
-        "recipes that the console lists", 5_000, .items, beyond: "The console says so. Metrics count all.",
+        "recipes that the console lists", 5_000, .items,
+        beyond: "The console says so, and a search finds the others. Metrics count all.",
         reason: "Their paths are kept and sorted.")
+
+    static let waits = Limit(
+        "holders and waiters in the console's search for deadlocks", 2_000, .nodes,
+        beyond: "The console says that it has left some out.", reason: "Clients wait while it follows the chains.")
+
+    static let retriedLetters = Limit(
+        "dead letters that the console retries at once", 100, .items, beyond: "It offers the oldest ones.",
+        reason: "They move in one transaction.")
 
     static let contenders = Limit(
         "contenders of one recipe that the console and metrics look at", 500, .nodes,
@@ -70,7 +79,7 @@ package enum HTTPLimits {
             "Admin port and console",
             [
                 head, connections, idleTime, listed, answer, upload, filePart, openFiles, fileAnswerTime, data, path,
-                recipes, contenders, sessions, searches,
+                recipes, waits, retriedLetters, contenders, sessions, searches,
             ]
         )
     ]

@@ -356,7 +356,9 @@ struct MetricTable {
                 Metric("conclave_\(kind)_waiters", .gauge(total.waiters), "Number of \(waiters) of all \(kind)s."),
                 Metric(
                     "conclave_\(kind)_longest_wait_seconds", .gauge(total.longestWaitMilliseconds / 1_000),
-                    "Longest present wait among the \(waiters) of all \(kind)s."),
+                    kind == .election
+                        ? "Always 0: standing by is no wait. Kept for existing dashboards."
+                        : "Longest present wait among the \(waiters) of all \(kind)s."),
             ]
         }
     }

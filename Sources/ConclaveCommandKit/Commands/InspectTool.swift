@@ -14,7 +14,7 @@ package enum InspectTool: ToolCommand {
         usage: "PATH [OPTIONS]",
         details: """
             Shows who holds and who waits at locks, semaphores and elections of Conclave, Curator and kazoo. How long they have \
-            held or waited is right only if the clocks of this machine and of the servers agree. Of a schedule it shows the next \
+            been in the queue is right only if the clocks of this machine and of the servers agree. Of a schedule it shows the next \
             time and the last runs, of an agreement who serves, of 'conclave once' whether the work is done.
 
             Other recipes are told by the layout of their nodes; where two have the same, both are named. A path that does not \

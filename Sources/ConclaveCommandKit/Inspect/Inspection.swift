@@ -18,15 +18,23 @@ struct Inspection: Sendable {
     init(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
         guard let facts = try await Self.facts(path, client) else { return }
         kind = PathKind(facts)
+        if try await readKazoo(facts, client, limit: limit) { return }
         queue = try await Contenders(client, at: path).list(limit: limit)
+        // The random name of a member may end in ten digits.
+        if ["group", "service", "barrier", "double-barrier"].contains(kind.name),
+            queue.allSatisfy({ RecipeMarks.endsInRandomID(NodePath($0.path).name) })
+        {
+            queue = []
+        }
         if queue.isEmpty, facts.children.contains(SemaphoreChild.leases.rawValue) {
             queue = try await DistributedSemaphore(client, at: path, limit: 1).contenders(limit: limit)
         }
         if queue.isEmpty { queue = try await DistributedLock(client, at: path, order: .firstCome).contenders() }
         if let node = queue.first?.path, kind.name != "semaphore" {
-            kind = PathKind(
-                name: node.dropFirst(path.count).contains("-\(ContenderMarks.latch)") ? "election" : "lock",
-                text: PathKind.free)
+            let isElection =
+                node.dropFirst(path.count).contains("-\(ContenderMarks.latch)")
+                || facts.node.bytes == RecipeMarks.election
+            kind = PathKind(name: isElection ? "election" : "lock", text: PathKind.free)
         }
         if facts.children.contains(ScheduleChild.state.rawValue) { try await readSchedule(facts, client) }
         if kind.name == "agreement" { try await readParticipants(path, client, limit: limit) }
@@ -53,6 +61,23 @@ struct Inspection: Sendable {
             guard error.code == .noNode else { throw error }
             return nil
         }
+    }
+
+    /// - Returns: whether the path has one of the layouts that only kazoo uses.
+    private mutating func readKazoo(_ facts: PathKind.Facts, _ client: ZooKeeperClient, limit: Int) async throws -> Bool
+    {
+        if facts.children.count == 2, LockingQueueChild.covers(facts.children) {
+            let items = try await client.exists(LockingQueueChild.entries.path(below: facts.path))?.numChildren ?? 0
+            let taken = try await client.exists(LockingQueueChild.taken.path(below: facts.path))?.numChildren ?? 0
+            kind = PathKind(
+                name: "queue", text: "kazoo's LockingQueue with \(PathKind.count(Int(items), "item")), \(taken) taken")
+            return true
+        }
+        guard
+            let all = try await KazooSemaphore.contenders(at: facts.path, leases: facts.children, client, limit: limit)
+        else { return false }
+        (kind, queue) = (PathKind(name: "semaphore", text: PathKind.free), all)
+        return true
     }
 
     private mutating func readSchedule(_ facts: PathKind.Facts, _ client: ZooKeeperClient) async throws {

@@ -77,9 +77,7 @@ package struct PathKind: Equatable, Sendable {
                 "configuration-set", "a set of configuration values, version \(version)",
                 see: "shell ls \(path)/\(text)")
         }
-        // No text begins with such a byte.
-        if bytes.count == 8 || bytes.count == 4, bytes[0] == 0 || bytes[0] == 0xFF {
-            let number = bytes.reduce(bytes[0] == 0 ? 0 : -1) { $0 << 8 | Int64($1) }
+        if let number = RecipeMarks.counter(bytes) {
             return .init("counter", "a counter, or ids in blocks, at \(number)", see: "counter get \(path)")
         }
         guard let barrier = CountBarrierValue(bytes), let sample = facts.sample else { return nil }
@@ -126,5 +124,5 @@ package struct PathKind: Equatable, Sendable {
         return .init("value", "\(what): version \(facts.node.stat.version), \(size)", see: "config get \(facts.path)")
     }
 
-    private static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+    static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
 }

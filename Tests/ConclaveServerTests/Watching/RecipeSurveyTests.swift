@@ -32,16 +32,37 @@ import Testing
         return (survey, slices)
     }
 
+    private func page(_ tree: DataTree, _ survey: RecipeSurvey, search: String = "") -> JSONObject {
+        let filter = RecipeFilter(text: Array(search.utf8))
+        var page = RecipePage(.list(filter, from: .root), survey, begun: .zero, mayChange: false)
+        let view = AuthorizedTreeView(tree, identities: [])
+        while true { if let answer = page.advance(view, at: WallTime(milliseconds: 10_000)) { return answer } }
+    }
+
     @Test(
         "Holders, waiters and the longest wait follow from the nodes",
         arguments: [
             ("/l */l/b-lock-#1 */l/a__lock__#2 /l/kept-#0", "lock 1 1 8000"),
             ("/l */l/__READ__#1 */l/__rlock__#2 */l/__WRIT__#3 */l/__READ__#4", "lock 2 2 7000"),
-            ("/l */l/lock", "lock 1 0 0"), ("/e */e/latch-#5 */e/latch-#4", "election 1 1 9000"),
+            ("/l */l/lock", "lock 1 0 0"), ("/e */e/latch-#5 */e/latch-#4", "election 1 1 0"),
             ("/s /s/leases /s/locks */s/leases/lease-#1 */s/locks/lock-#2", "semaphore 1 1 6000"),
             (
                 "/q /q/qn-#1 /q/qn-#2 /q-state /q-state/claims */q-state/claims/qn-#1 /q-state/takers */q-state/takers/lock-#1",
                 "queue 1 1 8000"
+            ),
+            ("/s /s/leases /s/locks */s/leases/lease-#0 */s/locks/lock-#1 */s/leases/lease-#1", "semaphore 1 1 6000"),
+            ("/s /s/leases /s/locks */s/locks/lock-#1 */s/leases/_c_c0c1a7-lease-#0", "semaphore 1 1 7000"),
+            ("/s /s/leases /s/locks */s/locks/lock-#1", "semaphore 0 1 7000"),
+            ("/s /s-__lock__ */s/ab */s/cd */s-__lock__/a__lock__#2", "semaphore 2 1 6000"),
+            ("/q /q/taken /q/entries /q/entries/entry-100-#0 */q/taken/entry-100-#0", "queue 1 0 0"),
+            ("/q /q/queue-|0000FFFF|#0 /q/queue-|00002328|#1", "queue 0 1 1000"),
+            ("/q /q/queue-100000009#0 /q/queue-100000001#1 /q/_pin", "queue 0 2 9000"),
+            ("/o /o/runners */o/runners/lock-#0 */o/runners/lock-#1", "lock 1 1 7000"),
+            ("/q /q-dead /q-dead/qn-#0", ""),
+            ("/j /j/state /j/schedulers */j/schedulers/lock-#0 */j/schedulers/lock-#1", ""),
+            (
+                "/a /a/inboxes /a/participants /a/participants/p */a/participants/p/lock-#0 */a/participants/p/lock-#1",
+                ""
             ),
             ("/x /x/lock-#1 /x/lock */x/member-#2", ""),
         ])
@@ -58,9 +79,16 @@ import Testing
         ])
     func meanings(node: String, member: String) {
         let tree = tree(["/r", node])
-        let page = AuthorizedTreeView(tree, identities: nil).recipesView(
-            survey(tree).result.found, at: WallTime(milliseconds: 0))
-        #expect(page.text.contains(member))
+        #expect(page(tree, survey(tree).result).text.contains(member))
+    }
+
+    @Test("The one item that is due is found behind more than are looked at", arguments: [-1, 0, 3_000])
+    func longQueue(more: Int) {
+        let count = HTTPLimits.contenders.value + more
+        let tree = tree(["/q"] + (1...count).map { "/q/queue-|FFFFFFFF|#\($0)" } + ["/q/queue-|00000001|#9999"])
+        let (result, slices) = survey(tree)
+        #expect(result.totals[.queue]?.waiters == 1 && slices > count / 1_000)
+        #expect(page(tree, result).text.contains("0000009999"))
     }
 
     @Test("Of a long line all are counted, few are looked at, and a holder who came last is found")
@@ -79,8 +107,8 @@ import Testing
         let (result, slices) = survey(tree)
         #expect(result.totals[.lock]?.count == limit + more && result.found.count == limit)
         #expect(result.isCut == (more > 0) && slices > 20)
-        let page = AuthorizedTreeView(tree, identities: []).recipesView(result.found, at: WallTime(milliseconds: 0))
-        #expect(page.text.hasSuffix("\"next\" : \"/\(10_000 + AuthorizedTreeView.cardLimit)\"\n}"))
+        #expect(page(tree, result, search: "5000").text.contains("/15000/lock") == (more > 0))
+        #expect(page(tree, result).text.hasSuffix("\"next\" : \"/\(10_000 + AuthorizedTreeView.cardLimit)\"\n}"))
     }
 
     @Test("A path past the limit is not listed", arguments: [0, 1])

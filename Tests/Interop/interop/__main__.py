@@ -21,10 +21,10 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
-           "metric_causes", "alerts", "databases", "engines")
+           "metric_causes", "alerts", "recipe_views", "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
-ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search")
+ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search", "recipes-million")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",

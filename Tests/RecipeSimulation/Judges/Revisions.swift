@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// A value that was said to be published is, once; each revision stands in the history; subscribers see each of those they

@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// A version of a set of values is published whole, over the one that its publisher had read; who reads sees one version.

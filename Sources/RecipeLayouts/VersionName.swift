@@ -1,5 +1,8 @@
 /// The name of a node that stands for a version: ten digits, so that names sort as versions do.
 package struct VersionName: Hashable, Sendable {
+    /// The most versions that are kept.
+    package static let historyLimit = 10_000
+
     package let version: Int32
 
     package init(_ version: Int32) { self.version = version }

@@ -1,0 +1,137 @@
+import ConclaveCore
+import ConclaveTree
+import RecipeLayouts
+
+/// A recipe in use, recognised by its nodes. The layouts are those of Conclave, Curator and kazoo.
+struct Recipe: Equatable {
+    /// How many of the oldest children of a node, and of the youngest, are looked at to tell what it is.
+    static let sampleCount = 4
+
+    let kind: RecipeKind
+    /// What programs name.
+    let path: NodePath
+    /// The node whose children show the recipe.
+    let folder: NodePath
+
+    /// The recipe at a node, or the one of which the node is a part; `nil` if what the caller may read shows none.
+    init?(at index: NodeIndex, _ view: AuthorizedTreeView) {
+        let node = RecipeNode(index, view)
+        guard view.mayRead(index), let recipe = Self.containing(node) ?? Self.rooted(at: node) else { return nil }
+        self = recipe
+    }
+
+    init?(_ kind: RecipeKind, at root: RecipeNode) {
+        guard let path = root.path else { return nil }
+        let part: RecipeNode? =
+            switch kind {
+            case .semaphore:
+                [SemaphoreChild.leases, .locks].compactMap { root[$0] }.first { $0.childCount > 0 }
+                    ?? root[SemaphoreChild.leases]
+            case .configuration: root[ConfigurationChild.history] ?? root[ConfigurationChild.applied]
+            case .queue: root[LockingQueueChild.taken] == nil ? nil : root[LockingQueueChild.entries]
+            default: nil
+            }
+        guard let folder = part == nil ? path : part?.path else { return nil }
+        (self.kind, self.path, self.folder) = (kind, path, folder)
+    }
+
+    /// Cost: at most ``HTTPLimits/contenders`` nodes, or twice that for a semaphore or a queue.
+    ///
+    /// - Parameter wall: decides which items of a queue are due.
+    func standing(
+        _ view: AuthorizedTreeView, at wall: WallTime = WallTime(milliseconds: .max), census: QueueCensus? = nil
+    ) -> Standing {
+        guard let root = RecipeNode(at: path, view), let node = RecipeNode(at: folder, view) else { return Standing() }
+        switch kind {
+        case .lock: return Standing(line: node)
+        case .election: return Standing(line: node, others: .standsBy)
+        case .schedule: return Standing(line: root[ScheduleChild.schedulers], others: .standsBy)
+        case .once: return Standing(line: root[OnceChild.runners])
+        case .workerIDs: return Standing(leases: root[WorkerSlotsChild.slots], queue: root[WorkerSlotsChild.queue])
+        case .semaphore where folder == path:
+            return Standing(leases: root, queue: root.sibling(adding: LeaseMarks.kazooQueueSuffix))
+        case .semaphore: return Standing(leases: root[SemaphoreChild.leases], queue: root[SemaphoreChild.locks])
+        case .queue: return Standing(items: node, claims: claims(view), census: census, at: wall)
+        case .configuration:
+            let history = root[ConfigurationChild.history]
+            return Standing(listing: history?.youngest(AuthorizedTreeView.rowLimit) ?? [], of: history?.childCount ?? 0)
+        case .progress, .service, .group, .barrier, .doubleBarrier, .latch:
+            return Standing(listing: node.oldest(AuthorizedTreeView.rowLimit), of: node.childCount)
+        case .agreement, .partitioner, .commands, .configurationSet, .counter, .ids, .value: return Standing()
+        }
+    }
+
+    /// Where the consumers of a queue mark the items that they have.
+    func claims(_ view: AuthorizedTreeView) -> RecipeNode? {
+        let root = RecipeNode(at: path, view)
+        return folder == path
+            ? root?.sibling(adding: QueueMarks.stateSuffix)?[QueueStateChild.claims] : root?[LockingQueueChild.taken]
+    }
+
+    // MARK: Recognition
+
+    private static func containing(_ node: RecipeNode) -> Recipe? {
+        guard let parent = node.parent else { return nil }
+        if let recipe = having(part: node) { return recipe }
+        if RecipeKind.hasFolders(in: parent.name), let recipe = having(part: parent) { return recipe }
+        if let root = node.sibling(dropping: LeaseMarks.kazooQueueSuffix) { return Recipe(.semaphore, at: root) }
+        let isBookkeeping = QueueStateChild(rawValue: String(bytes: node.name)) != nil
+        if isBookkeeping, let queue = parent.sibling(dropping: QueueMarks.stateSuffix) {
+            return Recipe(.queue, at: queue.sibling(dropping: QueueMarks.deadSuffix) ?? queue)
+        }
+        guard let queue = node.sibling(dropping: QueueMarks.deadSuffix), revealed(below: node) == .queue else {
+            return nil
+        }
+        return Recipe(.queue, at: queue)
+    }
+
+    /// The recipe that has this node as a child with a fixed name.
+    private static func having(part: RecipeNode) -> Recipe? {
+        guard let kind = RecipeKind(withPart: part.name), let root = part.parent,
+            kind.isConfirmed(by: { name in
+                root.child(name.utf8).map { RecipeKind.Part(data: $0.preview, revealed: revealed(below: $0)) }
+            })
+        else { return nil }
+        return Recipe(kind, at: root)
+    }
+
+    private static func rooted(at node: RecipeNode) -> Recipe? {
+        let data = node.data(limitBytes: RecipeMarks.progressBytes)
+        if let kind = revealed(below: node) {
+            guard kind != .lock || node.path.map(QueueMarks.isWaitingLine) == false else { return nil }
+            return Recipe(kind == .lock && data == RecipeMarks.election ? .election : kind, at: node)
+        }
+        let sample = node.oldest(sampleCount)
+        for part in sample { if let recipe = having(part: part) { return recipe } }
+        // The lock of a work that is done has gone with its container.
+        if sample.count == 1, OnceChild.done.isName(sample[0].name), sample[0].childCount == 0 {
+            return Recipe(.once, at: node)
+        }
+        let member = sample.first { $0.session != nil }
+        if sample.isEmpty || member != nil, node.sibling(adding: LeaseMarks.kazooQueueSuffix) != nil {
+            return Recipe(.semaphore, at: node)
+        }
+        if sample.isEmpty, isEmptyQueue(node) { return Recipe(.queue, at: node) }
+        guard node.session == nil else { return nil }
+        let child = (member ?? sample.first { $0.stat != nil }).map { ($0.name, $0.preview, $0.session != nil) }
+        return RecipeKind(data: data, child: child, has: { node.lists($0.utf8) }).flatMap { Recipe($0, at: node) }
+    }
+
+    private static func isEmptyQueue(_ node: RecipeNode) -> Bool {
+        let state = node.sibling(adding: QueueMarks.stateSuffix)?.oldest(sampleCount) ?? []
+        return QueueStateChild.covers(state.map { String(bytes: $0.name) })
+            || node.sibling(adding: QueueMarks.deadSuffix).flatMap(revealed) == .queue
+    }
+
+    /// What the children of a node are, each taken by itself.
+    static func revealed(below node: RecipeNode) -> RecipeKind? {
+        let isLong = node.view.tree.childCount(of: node.index) > sampleCount
+        for child in node.oldest(sampleCount) + (isLong ? node.youngest(sampleCount) : []) where child.stat != nil {
+            let kind = RecipeKind(child: child.name, of: node.name, isEphemeral: child.session != nil) {
+                child.data(limitBytes: RecipeMarks.progressBytes)
+            }
+            if let kind { return kind }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,20 @@
+import ConclaveCore
+import RecipeLayouts
+
+/// Which recipes somebody looks for.
+struct RecipeFilter {
+    var kind: String?
+    /// With a slash in front, how the path begins. Otherwise any part of it; ASCII letters match in either case.
+    var text: [UInt8] = []
+
+    var isEmpty: Bool { kind == nil && text.isEmpty }
+
+    func admits(_ recipe: Recipe) -> Bool {
+        guard kind == nil || kind == recipe.kind.rawValue else { return false }
+        if text.isEmpty { return true }
+        let slash = UInt8(ascii: "/")
+        if text.first == slash { return (recipe.folder.utf8 + [slash]).starts(with: text) }
+        let lower = { (byte: UInt8) in byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
+        return recipe.path.utf8.map(lower).firstRange(of: text.map(lower)) != nil
+    }
+}

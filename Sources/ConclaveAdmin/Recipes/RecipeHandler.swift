@@ -1,0 +1,71 @@
+import ConclaveCore
+import ConclaveReplica
+import ConclaveTree
+import ConclaveWire
+import RecipeLayouts
+
+/// The console's routes for recipes. ``ConsoleHandler`` has admitted the caller.
+struct RecipeHandler {
+    /// The routes that write.
+    enum Action: String { case revoke, retry, rollback }
+
+    let context: AdminContext
+    let caller: AdminCaller
+
+    /// - Returns: does one slice of the work, and gives the answer with the last.
+    func page(_ request: HTTPRequest, _ survey: RecipeSurvey?, mayChange: Bool) throws(HTTPError) -> () -> JSONObject? {
+        let subject: RecipePage.Subject
+        if request.bytes(of: "path") != nil {
+            subject = .one(try Self.path(in: request))
+        } else if survey == nil {
+            return { ["recipes": [JSONObject](), "isSearching": true] }
+        } else {
+            let filter = RecipeFilter(kind: request.text(of: "kind"), text: request.bytes(of: "under") ?? [])
+            subject = .list(filter, from: NodePath(utf8: request.bytes(of: "from") ?? []))
+        }
+        var page = RecipePage(
+            subject, survey ?? RecipeSurvey(), begun: context.server.tree.lastProcessed, mayChange: mayChange)
+        return { page.advance(AdminAccess(context).view(for: caller), at: context.host.moment.wall) }
+    }
+
+    /// The write that performs an action.
+    func transaction(for action: Action, _ request: HTTPRequest) throws(HTTPError) -> ClientRequest {
+        guard let version = try request.number("version") else { throw HTTPError(400, "version is missing") }
+        guard let node = RecipeNode(at: try Self.path(in: request), AdminAccess(context).view(for: caller)),
+            let stat = node.stat
+        else { throw HTTPError(404, "the node has gone, or you may not read it; nothing was written") }
+        guard stat.version == version, request.texts(of: "czxid").allSatisfy({ $0 == stat.czxid.description }) else {
+            throw HTTPError(409, "somebody has changed the node meanwhile; nothing was written")
+        }
+        switch action {
+        case .revoke: return try RecipeWrites.revoking(node)
+        case .rollback:
+            guard let target = try request.number("to") else { throw HTTPError(400, "to is missing") }
+            return try RecipeWrites.rollingBack(node, to: target)
+        case .retry:
+            let place = try place(in: request)
+            let usual: ItemLayout = place == .atTheEnd ? .zooKeeper : .curator
+            guard let layout = ItemLayout(rawValue: request.text(of: "layout") ?? usual.rawValue) else {
+                throw HTTPError(400, "layout must be zookeeper, curator or kazoo")
+            }
+            let count = try request.number("count") ?? 1
+            return try RecipeWrites.retrying(Int(count), from: node, as: layout, at: place)
+        }
+    }
+
+    private func place(in request: HTTPRequest) throws(HTTPError) -> ItemPlace {
+        switch (request.text(of: "form"), try request.number("priority")) {
+        case ("fifo", _): return .atTheEnd
+        case ("delay", _): return .due(milliseconds: context.host.moment.wall.milliseconds)
+        case ("priority", let priority?): return .priority(priority)
+        default: throw HTTPError(400, "form must be fifo, delay, or priority with a priority")
+        }
+    }
+
+    private static func path(in request: HTTPRequest) throws(HTTPError) -> NodePath {
+        let path = NodePath(utf8: request.bytes(of: "path") ?? [])
+        if let violation = path.violation { throw HTTPError(400, "that is no path: \(violation)") }
+        return path
+    }
+
+}

@@ -1,0 +1,124 @@
+import ConclaveCore
+import ConclaveTree
+import ConclaveWire
+import RecipeLayouts
+
+/// The console's actions on recipes. Each is one transaction with the library's writes, sent with the caller's identities.
+enum RecipeWrites {
+    /// How a request names a node as the page has shown it.
+    static func arguments(naming node: RecipeNode) -> JSONObject {
+        ["path": node.path?.text, "version": node.stat?.version, "czxid": node.stat?.czxid.description]
+    }
+
+    // MARK: Revoking
+
+    /// Only locks and leases listen for the request, and none of kazoo's.
+    static func isRevocable(_ node: RecipeNode, in recipe: Recipe) -> Bool {
+        guard recipe.kind == .lock || recipe.kind == .semaphore && recipe.folder != recipe.path else { return false }
+        guard let name = SequentialName(node.name) else { return true }
+        return !name.has(ContenderMarks.kazooLock) && !name.has(ContenderMarks.kazooRead)
+    }
+
+    static func revoking(_ node: RecipeNode) throws(HTTPError) -> ClientRequest {
+        guard let path = node.path, let stat = node.stat, let line = node.parent,
+            let recipe = Recipe(at: line.index, node.view), isRevocable(node, in: recipe),
+            recipe.standing(node.view).entries.contains(where: { $0.holds && $0.node == node.index })
+        else { throw HTTPError(409, "this node holds no lock or lease that can be revoked") }
+        let write = ClientRequest.setData(path: path, data: ContenderMarks.revocation, version: stat.version)
+        guard SequentialName(node.name) == nil, let version = line.stat?.version else { return write }
+        // All holders of a first-come lock have one name. The parent's version tells them apart.
+        return .multi([.check(path: recipe.folder, version: version), write])
+    }
+
+    // MARK: Publishing
+
+    /// Sets a node's data. If it is a configuration with a history, the same transaction adds the revision.
+    ///
+    /// It sees the whole tree: a history that the caller may not extend refuses the write, as it refuses a publisher.
+    static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) -> ClientRequest {
+        guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
+            let history = root[ConfigurationChild.history], let folder = history.path,
+            let newest = history.youngest(1).first.flatMap({ VersionName(String(bytes: $0.name)) }),
+            newest.version <= stat.version
+        else { return .setData(path: path, data: data, version: version) }
+        let old = version == -1 ? stat.version : version
+        // The publishers' own limit is in their programs. The next of them trims the history to it.
+        let surplus = history.oldest(history.childCount >= VersionName.historyLimit ? 1 : 0).compactMap(\.path)
+        var writes: [ClientRequest] = [.setData(path: path, data: data, version: old)]
+        writes += surplus.map { .delete(path: $0, version: -1) }
+        writes.append(create(folder.appending(VersionName(old &+ 1).text.utf8), data, like: root))
+        return .multi(writes)
+    }
+
+    static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {
+        guard let path = root.path, let stat = root.stat,
+            let entry = root[ConfigurationChild.history]?.child(VersionName(version).text.utf8),
+            let size = entry.stat?.dataLength
+        else { throw HTTPError(404, "the history has no version \(version) that you may read") }
+        guard size <= HTTPLimits.data.value else {
+            throw HTTPError(413, "the value is too large for the console; use 'conclave config rollback'")
+        }
+        return setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: root.view.tree)
+    }
+
+    // MARK: Dead letters
+
+    /// The readable, unclaimed letters that follow each other from one on, and fit into one transaction.
+    static func letters(from first: RecipeNode, limit: Int) -> [RecipeNode] {
+        guard let dead = first.parent, limit > 0 else { return [] }
+        let claims = dead.sibling(adding: QueueMarks.stateSuffix)?[QueueStateChild.claims]
+        var room = HTTPLimits.data.value
+        return Array(
+            dead.oldest(min(limit, HTTPLimits.retriedLetters.value), from: first.index).prefix { letter in
+                guard let stat = letter.stat, ItemRank(letter.name) != nil else { return false }
+                room -= Int(stat.dataLength)
+                return room >= 0 && claims?.lists(letter.name) != true
+            })
+    }
+
+    static func retrying(
+        _ count: Int, from first: RecipeNode, as layout: ItemLayout, at place: ItemPlace
+    ) throws(HTTPError) -> ClientRequest {
+        guard let dead = first.parent, let folder = dead.path,
+            let queue = dead.sibling(dropping: QueueMarks.deadSuffix),
+            let path = queue.path, let stat = queue.stat
+        else { throw HTTPError(409, "this node is no dead letter of a queue that you may read") }
+        guard let prefix = layout.prefix(for: place) else {
+            throw HTTPError(400, "the layout \(layout.rawValue) has no such form or priority")
+        }
+        guard SequentialName.nextNumber(below: stat) <= SequentialName.lastNumber else {
+            throw HTTPError(409, "the queue has no sequence numbers left")
+        }
+        let letters = letters(from: first, limit: count)
+        guard letters.count == count, count > 0 else {
+            throw HTTPError(409, "\(count) dead letters cannot be moved at once from here; use 'conclave queue retry'")
+        }
+        return .multi(
+            letters.flatMap { letter -> [ClientRequest] in
+                let (version, data) = (letter.stat?.version ?? 0, letter.data(limitBytes: HTTPLimits.data.value))
+                let move: [ClientRequest] = [
+                    .delete(path: folder.appending(letter.name), version: version),
+                    create(path.appending(prefix.utf8), layout.data(for: data), like: letter, isSequential: true),
+                ]
+                return version == 0 ? move : provingUnclaimed(letter, in: folder) + move
+            })
+    }
+
+    /// A claim raises the version. For a letter that has had one, creating the claim or its missing parent proves it gone.
+    private static func provingUnclaimed(_ letter: RecipeNode, in folder: NodePath) -> [ClientRequest] {
+        let state = NodePath(utf8: folder.utf8 + QueueMarks.stateSuffix.utf8)
+        let claims = QueueStateChild.claims.path(below: state)
+        let probe = [state, claims].first { letter.view.tree.find($0) == nil } ?? claims.appending(letter.name)
+        return [create(probe, [], like: letter), .delete(path: probe, version: -1)]
+    }
+
+    /// The new node gets the ACL of the one whose data it copies.
+    private static func create(
+        _ path: NodePath, _ data: [UInt8], like model: RecipeNode, isSequential: Bool = false
+    ) -> ClientRequest {
+        .create(
+            CreateRequest(
+                operation: .create, path: path, data: data, acl: model.view.tree.acl(of: model.index),
+                flags: isSequential ? 2 : 0, timeToLiveMilliseconds: 0))
+    }
+}

@@ -1,0 +1,25 @@
+import ConclaveCore
+
+/// What tells the holders of a semaphore from its waiters.
+///
+/// Curator's first waiter creates its lease node before there is room for it, and leaves the queue when there is. Conclave
+/// creates a lease node only with the grant. kazoo keeps leases below the path itself, and the queue beside it.
+package enum LeaseMarks {
+    /// Appended to the path of kazoo's `Semaphore`: its queue.
+    package static let kazooQueueSuffix = "-__lock__"
+
+    /// The first 24 bits of the UUID in the name of Conclave's leases.
+    package static let idPrefix: UInt64 = 0xC0C1A7
+    private static let namePrefix = "_c_" + String(idPrefix, radix: 16)
+
+    /// Whether the node of a lease is known to have been created by its grant.
+    package static func isGranted(_ name: ArraySlice<UInt8>) -> Bool { name.starts(with: namePrefix.utf8) }
+
+    /// Whether a lease node belongs to the head of the queue, which still waits.
+    package static func isPending(
+        _ name: ArraySlice<UInt8>, _ lease: (session: SessionID, created: Zxid),
+        head: (session: SessionID, created: Zxid)
+    ) -> Bool {
+        lease.session == head.session && lease.created > head.created && !isGranted(name)
+    }
+}

@@ -1,0 +1,136 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Foundation
+import Recipes
+import TestLanes
+import Testing
+
+@Suite(.live) struct RecipeCardTests {
+    private func run(_ body: (WatchedServer, ZooKeeperClient) async throws -> Void) async throws {
+        try await WatchedServer.run("audit.enable=true") { admin in
+            try await withZooKeeperClient(connectedTo: admin.server.connectString) { try await body(admin, $0) }
+        }
+    }
+
+    private func post(_ targets: [String], _ admin: WatchedServer) throws -> [Int] {
+        try targets.map {
+            try admin.ask("/console/" + $0, as: WatchedServer.anna, body: $0.hasPrefix("set") ? [33] : []).status
+        }
+    }
+
+    private func waitFor(_ text: String, at path: String, _ admin: WatchedServer) async throws {
+        while try !admin.ask("/console/recipes?path=" + path).text.contains(text) {
+            try Task.checkCancellation()
+            await Task.yield()
+        }
+    }
+
+    @Test("The recipes for which the tool has no command are recognised as the library makes them")
+    func libraryOnly() async throws {
+        try await run { admin, client in
+            let partitioner = Partitioner(client, at: "/p", member: "m", shares: ["p0"])
+            let running = Task { try await partitioner.run { _ in try await OneShot<Void>().wait() } }
+            defer { running.cancel() }
+            try await waitFor("/p/shares/p0/_c_", at: "/p", admin)
+            try await WorkerSlots(client, at: "/w", count: 1).withSlot { _ in try await waitFor("id 0", at: "/w", admin)
+            }
+            _ = try await ConfigurationSet(client, at: "/c").update { try $0.set("flag", to: "on") }
+            try await waitFor("/flag", at: "/c", admin)
+        }
+    }
+
+    @Test("A lease holds although an older node of its session waits, which would not be so with Curator's")
+    func tasksOfOneSession() async throws {
+        try await run { admin, client in
+            let semaphore = DistributedSemaphore(client, at: "/s", limit: 1)
+            let first = try await semaphore.acquire()
+            let second = Task { try await semaphore.acquire() }
+            try await waitFor(#""waiters" : 1"#, at: "/s", admin)
+            try await client.create("/s/locks/lock-", [], mode: .ephemeralSequential)
+            await first.release()
+            let lease = try await second.value
+            #expect(try await semaphore.contenders().map(\.isHolder) == [true, false])
+            #expect(try admin.ask("/console/recipes?path=/s").text.contains(#""holders" : 1"#))
+            await lease.release()
+        }
+    }
+
+    @Test("An edit and a rollback extend the history, are audited, and write nothing if a part is refused")
+    func publishing() async throws {
+        try await run { admin, client in
+            let value = SharedConfiguration<String>(client, at: "/c", options: .init(historyLimit: 9))
+            try await value.publish("a")
+            let (edit, back) = ("set?path=/c&version=", "rollback?path=/c&version=1&to=")
+            #expect(
+                try post([edit + "0", edit + "0", back + "7", back + "0", back + "0"], admin) == [
+                    200, 409, 404, 200, 409,
+                ])
+            try await value.publish("b")
+            _ = try await client.setACL(of: "/c/history", to: .readOnly)
+            #expect(try post([edit + "3"], admin) == [403])
+            #expect(try await value.history().map(\.value) == ["b", "a", "!", "a"])
+            #expect(try await value.current()?.value == "b")
+            let line = "user=anna,127.0.0.1\tip=127.0.0.1\toperation=create\tznode=/c/history/0000000002"
+            while try !String(contentsOfFile: admin.folder + "/audit.log", encoding: .utf8).contains(line) {
+                try Task.checkCancellation()
+                await Task.yield()
+            }
+        }
+    }
+
+    @Test("Only a holder is revoked, as it was shown, by somebody who may write its node")
+    func revoking() async throws {
+        try await run { admin, client in
+            try await client.create("/l", [])
+            for (name, acl) in [("__READ__", [ACL].readOnly), ("__READ__", .open), ("__WRIT__", .open)] {
+                try await client.create("/l/" + name, [], mode: .ephemeralSequential, acl: acl)
+            }
+            let targets = [
+                "__READ__0000000000", "__WRIT__0000000002", "__READ__0000000001&czxid=0x0", "__READ__0000000001",
+            ]
+            .map { "revoke?version=0&path=/l/" + $0 }
+            #expect(try admin.ask("/console/" + targets[3], body: []).status == 401)
+            #expect(try post(targets, admin) == [403, 409, 409, 200])
+            #expect(try await Contenders(client, at: "/l").list().map(\.isAskedToGiveUp) == [false, true, false])
+        }
+    }
+
+    @Test("Dead letters move once, up to the limit, and not while a consumer has them")
+    func retrying() async throws {
+        try await run { admin, client in
+            let dead = DistributedQueue<String>(client, at: "/q-dead")
+            try await client.create("/q", [])
+            try await dead.put(contentsOf: (0...101).map { "\($0)" })
+            let delivery = try await dead.receive()
+            let first = "retry?form=fifo&path=/q-dead/qn-0000000000&version=1"
+            let rest = "retry?form=fifo&path=/q-dead/qn-0000000001&version=0&count="
+            #expect(try post([first, rest + "101", rest + "100", rest + "100"], admin) == [409, 409, 200, 404])
+            try await delivery.giveBack()
+            #expect(try post([first], admin) == [200])
+            #expect(try await client.data(at: "/q/qn-0000000100").bytes == Array("0".utf8))
+            #expect(try await dead.count() == 1)
+        }
+    }
+
+    @Test(
+        "A card tells nothing of a part that is closed",
+        arguments: [
+            ("/r/schedulers /r/control", "/r/state", #"{"timetable":"secret"}"#),
+            ("/r/assigner", "/r/assignment", #"{"owners":{"a":"secret"}}"#), ("/r/runners", "/r/done", "secret"),
+            ("/r/inboxes /r/changes/secret", "/r/changes", ""), ("/r/commands /r/clients/secret", "/r/clients", ""),
+            ("/r/qn-0000000000 /r-dead/qn-secret0000000000", "/r-dead", ""),
+        ])
+    func closedParts(nodes: String, part: String, data: String) async throws {
+        try await run { admin, client in
+            for path in nodes.components(separatedBy: " ") + [part] { try await client.ensurePath(path) }
+            try await client.setData(at: part, to: Array(data.utf8))
+            _ = try await client.setACL(of: part, to: [ACL(.write, for: Identity(scheme: "world", id: "anyone"))])
+            let texts = try [nil, WatchedServer.superUser].map {
+                try admin.ask("/console/recipes?path=/r", as: $0).text
+            }
+            #expect(texts.map { $0.contains("secret") } == [false, true] && texts[0].contains("blocks"))
+        }
+    }
+}

@@ -53,6 +53,9 @@ package struct ReplicaMachine: Sendable {
     /// Takes what storage has found out about its files. Before ``ReplicaEvent/start``.
     package mutating func assess(_ data: MemberData) { member.assess(data) }
 
+    /// An empty server waits for every voter before it begins a history. Before ``ReplicaEvent/start``.
+    package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
+
     // MARK: In: clients and operators. What they cause goes on with the next ``ReplicaEvent/turn``.
 
     /// - Parameters:

@@ -90,9 +90,9 @@ extension ElectionMachine {
     /// Until when a new history is not begun: a voter that is there and has not been heard may have one. `nil` if there is no
     /// reason to wait. A connection that says nothing for as long as a dial may take counts as none.
     func patience(before proposal: Vote, now: Instant) -> Instant? {
-        guard memory != .whole, proposal.end <= .empty, peers.contains(where: { !$0.hasSpoken && !$0.isAbsent }) else {
-            return nil
-        }
+        guard memory != .whole, proposal.end <= .empty else { return nil }
+        if beginsWithAllVoters, memory != .new, peers.contains(where: { !$0.hasSpoken }) { return .distantFuture }
+        guard peers.contains(where: { !$0.hasSpoken && !$0.isAbsent }) else { return nil }
         let end = (firstStart ?? now).advanced(byMilliseconds: options.connectTimeoutMilliseconds)
         return now < end ? end : nil
     }

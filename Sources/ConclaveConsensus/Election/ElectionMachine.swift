@@ -83,6 +83,9 @@ package struct ElectionMachine: Sendable {
     var actions: [ElectionAction] = []
     /// Counts from the next start of an election.
     package var memory = Memory.whole
+    /// Whether an empty server waits for every voter before it begins a history, also for absent ones: where a scheduler
+    /// replaces disks and starts servers, nobody makes sure that the one with the data comes first.
+    package var beginsWithAllVoters = false
     var hearsay = Hearsay()
     var greetings = Greetings()
     private(set) var firstStart: Instant?
@@ -125,6 +128,9 @@ package struct ElectionMachine: Sendable {
     package var leader: ServerID? {
         if case .settled(let ballot) = phase { ballot.vote.leader } else { nil }
     }
+
+    /// Those that have not accepted the last connection, and have made none since.
+    package var absentVoters: [ServerID] { peers.filter { $0.isAbsent && $0.isReachable != true }.map(\.id) }
 
     /// When ``tick(now:)`` is wanted.
     package var nextDeadline: Instant {

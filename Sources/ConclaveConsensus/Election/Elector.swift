@@ -59,6 +59,9 @@ package struct Elector: Sendable {
         set { machine.memory = newValue }
     }
 
+    /// See ``ElectionMachine/beginsWithAllVoters``.
+    package mutating func beginOnlyWithAllVoters() { machine.beginsWithAllVoters = true }
+
     /// What this server says of its history.
     package var greeting: HistoryGreeting? {
         get { machine.greetings.own }

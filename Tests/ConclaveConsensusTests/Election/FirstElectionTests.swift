@@ -1,0 +1,27 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+import Testing
+
+/// Four of five voters agree, and the fifth is away.
+struct FirstElectionTests: ElectionConversation {
+    var machine: ElectionMachine
+    var now = Instant(milliseconds: 1_000)
+
+    init() throws { machine = try Self.fourth() }
+
+    @Test(
+        "Only an empty server that begins with all voters waits for an absent one, until it is heard",
+        arguments: [ElectionMachine.Memory.empty, .new, .whole], [true, false])
+    mutating func absentVoter(_ memory: ElectionMachine.Memory, _ beginsWithAll: Bool) {
+        (machine.memory, machine.beginsWithAllVoters) = (memory, beginsWithAll)
+        start(zxid: 0)
+        machine.dialled(ServerID(rawValue: 1), isThere: false, now: now)
+        for voter: Int64 in [2, 3, 5] { hear(.looking, leader: 5, zxid: 0, round: 1, from: voter) }
+        wait(600_000)
+        #expect(machine.absentVoters == [ServerID(rawValue: 1)])
+        #expect(machine.state == (memory == .empty && beginsWithAll ? .looking : .following))
+        hear(.looking, leader: 5, zxid: 0, round: 1, from: 1)
+        #expect(machine.state == .following)
+    }
+}

@@ -309,6 +309,9 @@ struct Member: Sendable {
     /// With an epoch on its disk a server is no longer new.
     mutating func savedEpoch() { if healing.soundness == .empty || elector.memory == .new { become(.whole) } }
 
+    /// A leader that it had reached is gone, perhaps in the middle of a snapshot.
+    mutating func lostLeader() { if isHealing { healing.postponeAlert(options, now: now) } }
+
     /// For a server without a leader.
     /// - Returns: whether storage has been asked to repair the log.
     mutating func tickHealing() -> Bool {

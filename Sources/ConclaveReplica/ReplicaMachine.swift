@@ -403,6 +403,7 @@ package struct ReplicaMachine: Sendable {
         role.asLearner { $0.end(&member) }
         let learner = exchange(&role, with: next).learning?.value.machine
         if member.candidacy.designated != member.options.myID { member.earlyLinks.close(&member.actions) }
+        if learner?.hasNotReachedLeader == false { member.lostLeader() }
         member.candidacy.ended(
             following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
         // The next leader is usually found sooner than a client that is turned away finds it.

@@ -42,10 +42,15 @@ struct Healing: Sendable {
 
     /// Begins to wait for the others. The alert comes after the longest wait for a voter that is down.
     mutating func begin(_ options: EnsembleOptions, now: Instant) {
-        nextAlert = now.advanced(byMilliseconds: options.initMilliseconds)
-            .advanced(byMilliseconds: options.initMilliseconds / 10).advanced(byMilliseconds: options.syncMilliseconds)
+        postponeAlert(options, now: now)
         guard case .damaged(_, let holes) = soundness, !holes.isEmpty else { return }
         (self.holes, nextQuestion) = (holes, now.advanced(byMilliseconds: questionGap))
+    }
+
+    /// The alert offers to give data up, so only the time since the last leader may count.
+    mutating func postponeAlert(_ options: EnsembleOptions, now: Instant) {
+        nextAlert = now.advanced(byMilliseconds: options.initMilliseconds)
+            .advanced(byMilliseconds: options.initMilliseconds / 10).advanced(byMilliseconds: options.syncMilliseconds)
     }
 
     mutating func tick(now: Instant) -> Duty? {

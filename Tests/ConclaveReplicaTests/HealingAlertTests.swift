@@ -1,0 +1,19 @@
+import ConclaveConsensus
+import ConclaveCore
+import Testing
+
+@testable import ConclaveReplica
+
+struct HealingAlertTests {
+    @Test("The offer to give data up waits anew after a leader was reached")
+    func postponed() {
+        let options = EnsembleOptions(myID: ServerID(rawValue: 1))
+        var healing = Healing()
+        healing.begin(options, now: .start)
+        let due = healing.nextDeadline
+        healing.postponeAlert(options, now: due)
+        let later = due.advanced(byMilliseconds: due.milliseconds(since: .start))
+        let alerts = [due, later].map { healing.tick(now: $0) != nil }
+        #expect(alerts == [false, true])
+    }
+}

@@ -8,7 +8,7 @@ final class AdminContext {
     // The host owns the monitor, and closes it before it ends.
     unowned let host: any AdminHost
     let loop: EventLoop
-    let configuration: AdminConfiguration
+    var configuration: AdminConfiguration
     let started = SystemClock.moment()
     private(set) var isClosed = false
 

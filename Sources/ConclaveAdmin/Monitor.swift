@@ -22,9 +22,13 @@ package final class Monitor {
 
     package func start(admin: HTTPListener?, metrics exporter: HTTPListener?) throws(SystemError) {
         metrics.start()
+        let health = HealthHandler(context: context)
         if let exporter {
             try open(exporter) { [metrics] request, connection throws(HTTPError) in
-                guard request.path == "/metrics" else { throw HTTPError(404, "this port has only /metrics") }
+                if let response = try health.response(to: request) { return connection.respond(response) }
+                guard request.path == "/metrics" else {
+                    throw HTTPError(404, "this port has only /metrics, /livez and /readyz")
+                }
                 try metrics.expose(request, connection)
             }
             announce("metrics", exporter, "/metrics")
@@ -37,11 +41,15 @@ package final class Monitor {
         try open(admin) { [metrics] request, connection throws(HTTPError) in
             if request.isForConsole { return try console.handle(request, connection) }
             if request.path == "/metrics" { return try metrics.expose(request, connection) }
+            if let response = try health.response(to: request) { return connection.respond(response) }
             try commands.handle(request, connection)
         }
         announce("admin commands", admin, context.configuration.http.commandPath)
         if context.configuration.http.console != .off { announce("console", admin, ConsolePage.path) }
     }
+
+    /// The ports stay as they are.
+    package func reload(_ configuration: AdminConfiguration) { context.configuration = configuration }
 
     package func close() {
         context.close()

@@ -131,6 +131,11 @@ public final class ZooKeeperServer: Sendable {
     /// server is up to date. Returns too when the server has ended. Not affected by cancellation.
     public func untilServing() async { await roles.untilServing() }
 
+    /// Has the files with certificates and passwords looked at now, and takes the keys that need no restart.
+    package func reload(_ new: ServerConfiguration?) async {
+        await loop.perform { [driver] in driver.withValue { $0.reload(new) } }
+    }
+
     /// Stops the server: new clients are refused, what has been accepted reaches the disk, connections are closed, threads
     /// end. Sessions are kept in the data and go on after a restart. Returns when all of that has happened, and
     /// ``ServerConfiguration/onEvent`` has heard of it; may be called repeatedly. Not affected by cancellation.

@@ -323,7 +323,7 @@ struct ToolEndToEndTests {
         ])
     func listening(_ words: [String], _ address: String, _ port: Int) throws {
         let parsed = try ArgumentParser(ServerTool.specification).parse(["--data-dir", "/x"] + words)
-        let configuration = try ServerTool.configuration(parsed, ToolFixture().context)
+        let configuration = try ServerTool.load(parsed, ToolFixture().context).loaded.configuration
         #expect(configuration.clientAddress == address && configuration.clientPort == port)
     }
 
@@ -334,7 +334,7 @@ struct ToolEndToEndTests {
         try Data("dataDir=/x\nclientPort=0\nnothing=1\n".utf8).write(to: file)
         for (words, count) in [([], 2), (["--listen", "0.0.0.0"], 1)] {
             let (tool, parser) = (ToolFixture(), ArgumentParser(ServerTool.specification))
-            _ = try ServerTool.configuration(parser.parse([file.path()] + words), tool.context)
+            _ = try ServerTool.load(parser.parse([file.path()] + words), tool.context)
             let warnings = tool.errors.take().split(separator: "\n")
             #expect(warnings.count == count && warnings[0].contains("unknown key nothing"), "\(warnings)")
         }

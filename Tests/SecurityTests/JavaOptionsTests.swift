@@ -14,8 +14,10 @@ struct JavaOptionsTests {
         ServerConfiguration, [String]
     ) {
         let file = try folder.write("zoo.cfg", "dataDir=/d\nclientPort=1\nclientPortAddress=0.0.0.0\n" + lines)
-        let options = JavaOptions(environment: ["SERVER_JVMFLAGS": server, "JVMFLAGS": common])
-        return try ServerConfiguration.load(file: file, javaOptions: options)
+        let source = ConfigurationSource(file: file, environment: ["SERVER_JVMFLAGS": server, "JVMFLAGS": common])
+        var warnings: [String] = []
+        let loaded = try source.load(warnings: &warnings)
+        return (loaded.configuration, warnings)
     }
 
     @Test("They take effect in the order of Apache's scripts")

@@ -17,9 +17,13 @@ package enum ServerTool: ToolCommand {
         "--admin-port", value: "PORT",
         help: "HTTP port for the console, metrics and admin commands (default: none); 0 picks a free one")
     static let verbose = OptionSpecification("--verbose", help: "write more details to the log")
+    static let logFormat = OptionSpecification(
+        "--log-format", value: "FORMAT", offers: .words(ServerOutput.Format.allCases.map(\.rawValue)),
+        help: "text, or json for one object a line (default: $\(formatVariable), or text)")
+    private static let formatVariable = "CONCLAVE_LOG_FORMAT"
 
     package static let specification = CommandSpecification(
-        "server", summary: "run a server in the foreground", usage: "CONFIG | --data-dir DIRECTORY [OPTIONS]",
+        "server", summary: "run a server in the foreground", usage: "[CONFIG | --data-dir DIRECTORY] [OPTIONS]",
         details: """
             CONFIG is a configuration file with the keys of Apache ZooKeeper's zoo.cfg. The server reports every key that has \
             no effect. The data directory may come from Apache ZooKeeper 3.8, and Apache's server can go on with it later.
@@ -27,12 +31,19 @@ package enum ServerTool: ToolCommand {
             If the file lists several servers (server.N), this server joins their ensemble. The file "myid" in its data \
             directory contains its number N.
 
+            Each key is also an environment variable, which overrides the file: CONCLAVE_CFG_TICK_TIME for tickTime. \
+            CONCLAVE_MY_ID is the number N, or "ordinal" for one more than the number at the end of the host name. Without \
+            CONFIG and --data-dir the server also reads the ZOO_* variables of ZooKeeper's official Docker image; with any \
+            of those it listens on all addresses.
+
             Prints "serving clients on HOST:PORT" when it is ready. SIGTERM and Ctrl-C stop it. It listens on 127.0.0.1 \
             unless clientPortAddress, the list of servers or --listen names another address.
 
+            SIGHUP reloads certificates, passwords and some keys. The log names the changes that need a restart.
+
             Apache's older form works too: conclave server PORT DIRECTORY [TICK-TIME [CONNECTIONS-PER-ADDRESS]].
             """,
-        options: [dataDirectory, clientPort, listen, adminPort, verbose], arguments: 0...4, offers: .files,
+        options: [dataDirectory, clientPort, listen, adminPort, logFormat, verbose], arguments: 0...4, offers: .files,
         statuses: [
             (
                 ExitCode.failed,
@@ -40,43 +51,80 @@ package enum ServerTool: ToolCommand {
             )
         ])
 
+    package static func prepare(_ words: [String], _ context: ToolContext) {
+        let words = words.flatMap { $0.split(separator: "=", maxSplits: 1) }
+        let given = zip(words, words.dropFirst()).filter { $0.0 == logFormat.name }.last.map { String($0.1) }
+        // A wrong format is refused when the command runs.
+        try? output(given, own(context)).captureErrors()
+    }
+
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        // First of all, and also under nohup. Signals belong to the process, which may be that of a test.
+        let isOwnProcess = context.executable != nil && context.executable == ProcessEnvironment.executable
+        let hangUps = isOwnProcess ? try Signals.stream(of: [.hangUp]) : nil
         FreedMemory.keepSome()
-        var configuration = try configuration(arguments, context)
+        let context = own(context)
+        let (loaded, source) = try load(arguments, context)
+        let configuration = loaded.configuration
+        var output = try output(arguments.text(logFormat), context)
+        (output.server, output.level) = (configuration.ensemble?.myID, arguments.has(verbose) ? .debug : .info)
+        output.captureErrors()
         if !configuration.hasPlainPort, configuration.clientPort != 0, configuration.hasSecurePort {
             throw UsageError("the file has only a secureClientPort; give it a clientPort to serve without TLS too")
         }
-        let sink = ConsoleEventSink(console: context.console, level: arguments.has(verbose) ? .debug : .info)
-        let supervisor = context.environment[ServerReport.variable] == nil ? nil : context.console
-        configuration.onEvent = { event in
-            sink.record(event)
-            if event.kind != .other { supervisor?.errorLine(ServerReport.event(event).line) }
-        }
-        let server = try await ZooKeeperServer.start(configuration)
+        let run = ServerRun(context, output)
+        let server = try await run.start(loaded)
         if arguments.has(adminPort), server.adminPort == nil {
             await server.stop()
             throw ToolFailure("the port of \(adminPort.name) cannot be opened; the warning above says why")
         }
-        let announcement = Task {
-            await server.untilServing()
-            guard server.isServing else { return }
-            context.console.report("serving clients on \(server.listeningAddress)")
-            if let address = server.secureAddress { context.console.report("serving clients with TLS on \(address)") }
-            supervisor?.errorLine(ServerReport.ready(address: "\(server.listeningAddress)").line)
-        }
-        defer { announcement.cancel() }
-        // A server is meant to be stopped by a signal: that is its regular end, and no failure.
-        try await context.interrupts.handled(by: { _ in Task { await server.stop() } }) {
-            try await server.untilStopped()
-        }
+        try await run.serve(server, reloading: hangUps.map { Reloader(signals: $0, source: source, started: loaded) })
         return ExitCode.success
     }
 
-    /// The configuration that the command line asks for; warnings go to the error output.
-    package static func configuration(
+    /// The servers of `conclave quorum` inherit variables that are not meant for them.
+    private static func own(_ context: ToolContext) -> ToolContext {
+        guard context.environment[ServerReport.variable] != nil else { return context }
+        return context.with(
+            environment: context.environment.filter {
+                !$0.key.hasPrefix("CONCLAVE_") && $0.key != ServiceNotifier.variable
+            })
+    }
+
+    private static func output(_ given: String?, _ context: ToolContext) throws(UsageError) -> ServerOutput {
+        let name = given ?? context.environment[formatVariable].flatMap { $0.isEmpty ? nil : $0 } ?? "text"
+        guard let format = ServerOutput.Format(rawValue: name.lowercased()) else {
+            throw UsageError("\(given == nil ? formatVariable : logFormat.name) must be text or json, not \"\(name)\"")
+        }
+        return ServerOutput(console: context.console, format: format)
+    }
+
+    /// The configuration that the command line asks for, and where it can be read again. Warnings go to the error output.
+    package static func load(
         _ arguments: Arguments, _ context: ToolContext
-    ) throws -> ServerConfiguration {
-        var configuration = try base(arguments, context)
+    ) throws -> (loaded: LoadedConfiguration, source: ConfigurationSource?) {
+        var (output, warnings) = (try output(arguments.text(logFormat), context), [String]())
+        defer { warnings.forEach(output.warn) }
+        let source = ConfigurationSource(
+            file: arguments.positional.first, environment: context.environment, hostName: HostFacts.current.hostName)
+        if let direct = try direct(arguments) {
+            warnings = source.variables.map { "\($0) has no effect with a data directory on the command line" }
+            return (LoadedConfiguration(try applying(arguments, to: direct)), nil)
+        }
+        guard !source.isEmpty else {
+            throw UsageError("give a configuration file or --data-dir, or set CONCLAVE_CFG_DATA_DIR")
+        }
+        var loaded = try source.load(warnings: &warnings)
+        output.server = loaded.configuration.ensemble?.myID
+        // With --listen the address of the file does not matter.
+        let moot = ServerConfiguration.onlyLocal(loaded.configuration.clientAddress)
+        if arguments.has(listen) { warnings.removeAll { $0.hasSuffix(moot) } }
+        loaded.configuration = try applying(arguments, to: loaded.configuration)
+        return (loaded, source)
+    }
+
+    private static func applying(_ arguments: Arguments, to base: ServerConfiguration) throws -> ServerConfiguration {
+        var configuration = base
         let port = try arguments.integer(clientPort, in: 0...65_535)
         if let port { configuration.clientPort = port }
         if let port = try arguments.integer(adminPort, in: 0...65_535) { configuration.adminPort = port }
@@ -104,24 +152,14 @@ package enum ServerTool: ToolCommand {
         return parts.count == 2 ? (String(parts[0]), String(parts[1])) : (text, nil)
     }
 
-    private static func base(_ arguments: Arguments, _ context: ToolContext) throws -> ServerConfiguration {
+    /// `nil` unless the command line names the data directory.
+    private static func direct(_ arguments: Arguments) throws -> ServerConfiguration? {
         if let directory = arguments.text(dataDirectory) {
             guard arguments.positional.isEmpty else {
                 throw UsageError("give a configuration file or --data-dir, not both")
             }
             return ServerConfiguration(dataDirectory: directory)
         }
-        guard let file = arguments.positional.first else {
-            throw UsageError("give a configuration file or --data-dir")
-        }
-        if arguments.positional.count > 1 { return try ServerConfiguration.parse(arguments: arguments.positional) }
-        let (configuration, warnings) = try ServerConfiguration.load(
-            file: file, javaOptions: JavaOptions(environment: context.environment))
-        // With --listen the address of the file does not matter.
-        let moot = arguments.text(listen) == nil ? nil : ServerConfiguration.onlyLocal(configuration.clientAddress)
-        for warning in warnings where moot.map(warning.hasSuffix) != true {
-            context.console.errorLine(context.console.errorStyle.yellow("warning: ") + warning)
-        }
-        return configuration
+        return arguments.positional.count > 1 ? try ServerConfiguration.parse(arguments: arguments.positional) : nil
     }
 }

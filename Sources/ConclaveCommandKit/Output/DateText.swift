@@ -30,6 +30,13 @@ package enum DateText {
         return "\(date) \(clock(time)).\(fraction)"
     }
 
+    /// `2026-11-21T04:03:19.042+01:00`, always of this length.
+    static func zoned(_ milliseconds: Int64) -> String {
+        let whole = iso(milliseconds - remainder(milliseconds), offsetSeconds: Int64(local(milliseconds).tm_gmtoff))
+            .text
+        return "\(whole.dropLast(6)).\(String(1_000 + remainder(milliseconds)).dropFirst())\(whole.suffix(6))"
+    }
+
     /// As RFC 3339 has it, on clocks that are so far ahead of UTC: `2026-11-21T04:03:19+01:00`, and `Sat`.
     static func iso(_ milliseconds: Int64, offsetSeconds: Int64) -> (text: String, weekday: String) {
         let second = (milliseconds - remainder(milliseconds)) / 1_000 + offsetSeconds

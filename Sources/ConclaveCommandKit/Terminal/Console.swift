@@ -19,7 +19,7 @@ package final class Console: Sendable {
 
     /// How to emphasise on the standard output and on the error output.
     package let style: Style
-    package let errorStyle: Style
+    package var errorStyle: Style { errorForm.withLock { $0.style } }
     /// Whether a person reads the standard output, and the error output.
     package let isTerminal: Bool
     package let errorsAreTerminal: Bool
@@ -31,6 +31,7 @@ package final class Console: Sendable {
     private let output: any Sink
     private let errors: any Sink
     private let readerLeft: @Sendable () -> Void
+    private let errorForm: Mutex<(style: Style, format: (@Sendable (String) -> String)?)>
     private let lostReport = OneShot<Void>()
     private let writes = Mutex((begun: 0, ended: 0))
 
@@ -44,7 +45,7 @@ package final class Console: Sendable {
         self.isTerminal = isTerminal
         self.errorsAreTerminal = errorsAreTerminal
         style = Style(isOn: isTerminal && colours, isSealed: true)
-        errorStyle = Style(isOn: errorsAreTerminal && colours, isSealed: true)
+        errorForm = Mutex((Style(isOn: errorsAreTerminal && colours, isSealed: true), nil))
         self.width = width
         self.readerLeft = readerLeft
     }
@@ -96,7 +97,15 @@ package final class Console: Sendable {
 
     // MARK: The error output
 
-    package func errorLine(_ text: String) { tell(Style.unsealed(text) + "\n") }
+    package func errorLine(_ text: String) { formattedErrorLine(errorForm.withLock { $0.format }?(text) ?? text) }
+
+    /// From now on a program reads the error output: each line goes through `format`, and has no colours.
+    func formatErrors(_ format: @escaping @Sendable (String) -> String) {
+        errorForm.withLock { $0 = (Style(isOn: false, isSealed: true), format) }
+    }
+
+    /// Writes a line that has that format already.
+    func formattedErrorLine(_ text: String) { tell(Style.unsealed(text) + "\n") }
 
     /// Replaces the last line on a terminal, to show progress; erases it with an empty text.
     package func statusLine(_ text: String) {

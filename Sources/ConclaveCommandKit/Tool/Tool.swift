@@ -61,6 +61,7 @@ package struct Tool: Sendable {
 
     private func run(_ command: any ToolCommand.Type, _ words: [String]) async -> Int32 {
         let name = command.specification.name
+        command.prepare(words, context)
         do {
             let arguments = try ArgumentParser(command.specification).parse(words)
             if arguments.has(.help) {

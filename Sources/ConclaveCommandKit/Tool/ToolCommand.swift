@@ -4,10 +4,17 @@ import ConclaveCore
 package protocol ToolCommand: SendableMetatype {
     static var specification: CommandSpecification { get }
 
+    /// Called before the command line is parsed, so also before a mistake in it is told.
+    static func prepare(_ words: [String], _ context: ToolContext)
+
     /// Does what the command is for.
     ///
     /// - Returns: the exit status. Cancelled when the process is asked to end; then it cleans up and returns or throws.
     static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32
+}
+
+extension ToolCommand {
+    package static func prepare(_ words: [String], _ context: ToolContext) {}
 }
 
 /// What commands get from the process.

@@ -61,6 +61,11 @@ package struct ServerInspector {
             ? .lacksRoom : snapshots.isRunning || snapshots.isDue ? .underWay : .idle
     }
 
+    /// What may keep the server from serving: the short write that its disk is busy with, lost data, voters that are away.
+    package var obstacles: (writeSince: Instant?, isHealing: Bool, absentVoters: [ServerID]) {
+        (replica.member.storage.writesSince, replica.isHealing, replica.member.elector.machine.absentVoters)
+    }
+
     /// Every open connection, oldest first.
     package func connections() -> [ConnectionReport] {
         let table = server.connections

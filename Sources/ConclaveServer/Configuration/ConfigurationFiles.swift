@@ -11,13 +11,20 @@ import ConclaveSystem
 /// zoo.cfg.bak                    the main file as it was when it still held the list itself
 /// ```
 ///
+/// A server without a file of its own has `conclave.servers` in its data directory as the main file: the list with its version.
+///
 /// Everything here blocks. Files are replaced as a whole: after a crash each is the old or the new one.
 package struct ConfigurationFiles: Equatable, Sendable {
     /// The main file; absolute.
     package let main: String
+    let holdsOnlyList: Bool
 
     /// - Parameter main: a path, relative to the working directory if it does not begin with a slash.
-    package init(main: String) { self.main = FileDisk.absolute(main) }
+    package init(main: String) { (self.main, holdsOnlyList) = (FileDisk.absolute(main), false) }
+
+    init(inDataDirectory folder: String) {
+        (main, holdsOnlyList) = (FileDisk.absolute(folder + "/conclave.servers"), true)
+    }
 
     package var next: String { main + ".dynamic.next" }
 
@@ -42,27 +49,37 @@ package struct ConfigurationFiles: Equatable, Sendable {
     func activate(_ configuration: EnsembleConfiguration, clients: StaticFile.ClientLines) throws(ZooKeeperError) {
         do throws(DiskError) {
             var disk = FileDisk()
-            // The list first, then the file that names it.
-            let list = dynamic(version: configuration.version)
-            try Self.publish(Self.content(of: configuration, withVersion: false), to: list)
-            let path = try disk.resolvingLinks(main)
-            guard let bytes = try Self.read(path) else {
-                throw DiskError(.notFound, path: path, message: "the configuration file is gone")
+            if holdsOnlyList {
+                try Self.publish(Self.content(of: configuration, withVersion: true), to: main)
+            } else {
+                try rewrite(naming: configuration, clients)
             }
-            let file: StaticFile
-            do throws(Properties.SyntaxError) {
-                file = try StaticFile(bytes)
-            } catch {
-                throw DiskError(.other(errno: 0), path: path, message: "line \(error.line): \(error.message)")
-            }
-            if file.holdsList { try Self.publish(bytes, to: main + ".bak", permissionsOf: path) }
-            let changed = file.naming(dynamicFile: list, clients)
-            if changed != bytes { try Self.publish(changed, to: path, permissionsOf: path) }
             if let pending = try Self.read(next), Self.version(in: pending) <= configuration.version {
                 try disk.remove(next)
                 try disk.synchronizeDirectory(Self.parent(of: next))
             }
         } catch { throw Self.failed(error) }
+    }
+
+    private func rewrite(naming configuration: EnsembleConfiguration, _ clients: StaticFile.ClientLines)
+        throws(DiskError)
+    {
+        // The list first, then the file that names it.
+        let list = dynamic(version: configuration.version)
+        try Self.publish(Self.content(of: configuration, withVersion: false), to: list)
+        let path = try FileDisk().resolvingLinks(main)
+        guard let bytes = try Self.read(path) else {
+            throw DiskError(.notFound, path: path, message: "the configuration file is gone")
+        }
+        let file: StaticFile
+        do throws(Properties.SyntaxError) {
+            file = try StaticFile(bytes)
+        } catch {
+            throw DiskError(.other(errno: 0), path: path, message: "line \(error.line): \(error.message)")
+        }
+        if file.holdsList { try Self.publish(bytes, to: main + ".bak", permissionsOf: path) }
+        let changed = file.naming(dynamicFile: list, clients)
+        if changed != bytes { try Self.publish(changed, to: path, permissionsOf: path) }
     }
 
     /// The lines as the reference writes them: sorted as text, without a newline behind the last.
@@ -99,7 +116,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
     }
 
     /// Writes beside the file, syncs, renames, syncs the folder.
-    private static func publish(
+    static func publish(
         _ bytes: [UInt8], to path: String, permissionsOf original: String? = nil
     ) throws(DiskError) {
         var disk = FileDisk()

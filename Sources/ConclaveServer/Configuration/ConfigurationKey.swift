@@ -56,6 +56,9 @@ struct ConfigurationKey: Sendable {
         return families.first { name.hasPrefix($0.name) || name.hasPrefix(prefix + $0.name) }
     }
 
+    /// A name without the prefix, unless that is a part of the key.
+    static func plain(_ name: String) -> String { byName[name] == nil ? String(name.trimmingPrefix(prefix)) : name }
+
     /// The known key that looks most like an unknown one, if any does.
     static func suggestion(for name: String) -> String? {
         NearestName.suggestion(for: name, among: all.lazy.map(\.name))

@@ -30,13 +30,12 @@ extension ConfigurationParser {
         }
         // An older one is what a crash left behind when the change had been activated.
         if let pending, pending.version > ensemble.version { settings.pending = pending }
-        settings.clientPortIsChosen = line(of: "clientPort") > 0
-        settings.clientAddressIsChosen = line(of: "clientPortAddress") > 0
+        settings.isChosen = (line(of: "clientPort") > 0, line(of: "clientPortAddress") > 0)
         for key in ["clientPort", "clientPortAddress", "peerType"] where line(of: key) > 0 {
-            settings.places[key] = "\(reader.file):\(line(of: key))"
+            settings.places[key] = reader.place(line(of: key))
         }
         for server in list.servers {
-            settings.places["server.\(server.member.id)"] = "\(listReader.file):\(server.entry.line)"
+            settings.places["server.\(server.member.id)"] = listReader.place(server.entry.line)
         }
         configuration.ensemble = settings
     }

@@ -7,6 +7,8 @@ struct ConfigurationParser {
     var configuration = ServerConfiguration(dataDirectory: "", clientPort: 0)
     /// Where each key was last given.
     private var lines: [String: Int] = [:]
+    /// The text of each known key, to find what a reload changes.
+    private(set) var values: [String: String] = [:]
     private var list = ServerList()
     /// Lines that are used when it is known whether there is an ensemble.
     var postponed: [Setting] = []
@@ -52,6 +54,9 @@ struct ConfigurationParser {
 
     mutating func take(_ entry: Properties.Entry) throws(ZooKeeperError) {
         note(entry)
+        if ServerList.contains(key: entry.key) || ConfigurationKey.find(entry.key) != nil {
+            values[ConfigurationKey.plain(entry.key)] = entry.value
+        }
         if ServerList.contains(key: entry.key) { return try list.take(bare(entry), reader) }
         guard let key = ConfigurationKey.find(entry.key) else {
             strangers.append(entry)
@@ -142,7 +147,7 @@ struct ConfigurationParser {
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError {
         if let stranger = strangers.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
             let found =
-                "line \(stranger.line) says \(Self.visible(stranger.key)), and small letters, capitals and blanks count"
+                "\(reader.mention(stranger.line)) says \(Self.visible(stranger.key)), and small letters, capitals and blanks count"
             return reader.error(at: stranger.line, "\(key) is missing: \(found)")
         }
         guard lines.count > strangers.count else {
@@ -274,7 +279,7 @@ extension ConfigurationParser {
         guard !hasOtherPort, !hasOtherAddress || !server.namesClientHost else {
             let place = hasOtherPort ? "clientPort=\(configuration.clientPort)" : "clientPortAddress=\(address)"
             let text =
-                "the address for clients contradicts \(place) in line \(hasOtherPort ? portLine : addressLine), which counts"
+                "the address for clients contradicts \(place) in \(reader.mention(hasOtherPort ? portLine : addressLine)), which counts"
             return reader.warn(server.entry.line, "server.\(server.member.id): \(text)")
         }
         configuration.clientPort = port

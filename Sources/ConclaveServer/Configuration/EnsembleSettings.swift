@@ -84,6 +84,8 @@ package struct EnsembleSettings: Sendable {
     /// How long a leader whose epoch is open waits although voters look for a leader; -1 for as long as
     /// ``initLimitTicks`` allows, as Apache's does by default. Key `leader.maxTimeToWaitForEpoch`, 1000.
     package var epochWaitMilliseconds = Int(EnsembleOptions.defaultWaitForEpochMilliseconds)
+    /// Whether empty servers begin a history only when they have heard every voter. `CONCLAVE_MY_ID=ordinal` sets it.
+    var beginsWithAllVoters = false
 
     // MARK: Catching up
 
@@ -110,8 +112,7 @@ package struct EnsembleSettings: Sendable {
     /// The member whose line has been taken over into the rest of the configuration.
     var settledID: ServerID?
     /// Whether the configuration's port and address for clients were chosen, so that the list must not contradict them.
-    var clientPortIsChosen = true
-    var clientAddressIsChosen = false
+    var isChosen = (clientPort: true, clientAddress: false)
 
     package init(configuration: EnsembleConfiguration, myID: ServerID? = nil) {
         self.configuration = configuration

@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// The options `-DNAME=VALUE` that Apache's scripts would hand to Java.
-package struct JavaOptions: Sendable {
+struct JavaOptions: Sendable {
     private struct Option {
         let variable: String
         let name: String
@@ -23,7 +23,7 @@ package struct JavaOptions: Sendable {
     /// The one option that a server does not start without, as in earlier releases.
     private var serversLoginFile: String?
 
-    package init(environment: [String: String] = [:]) {
+    init(environment: [String: String]) {
         for variable in Self.variables {
             for word in environment[variable, default: ""].split(whereSeparator: \.isWhitespace) {
                 // The scripts leave quotes in. Whoever has written them means the option all the same.
@@ -121,6 +121,7 @@ package struct JavaOptions: Sendable {
         }
         guard Self.isZooKeepers(option.name) else { return nil }
         let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
+        if let variable = parser.reader.origins[parser.line(of: name)] { return "\(variable) counts" }
         if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
         // An unknown one is named when it is taken.
         guard let key = ConfigurationKey.find(option.name) else { return nil }

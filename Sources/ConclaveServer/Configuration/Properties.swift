@@ -37,6 +37,12 @@ package struct Properties: Equatable, Sendable {
 
     package init(bytes: [UInt8]) throws(SyntaxError) { try self.init(text: Self.text(of: bytes)) }
 
+    func without(keys isDropped: (String) -> Bool) -> Properties {
+        var rest = self
+        rest.entries.removeAll { isDropped($0.key) }
+        return rest
+    }
+
     /// What a file of text says, whatever editor has written it; without a mark of byte order.
     static func text(of bytes: [UInt8]) -> String {
         let bytes = singleBytes(bytes)

@@ -33,17 +33,17 @@ extension ServerConfiguration {
     ) throws(ZooKeeperError) {
         let line = "\(settings.place(of: "server.\(member.id)"))server.\(member.id): "
         if let (host, port) = plainAddress(listedFor: member) {
-            if settings.clientPortIsChosen, clientPort != 0, clientPort != port {
+            if settings.isChosen.clientPort, clientPort != 0, clientPort != port {
                 throw Self.bad("\(line)the client port \(port) contradicts clientPort=\(clientPort)")
             }
             // All of the machine's addresses include the listed one.
             // Another one may be another name of the same.
-            if settings.clientAddressIsChosen, !HostText.isWildcard(clientAddress), clientAddress != host {
+            if settings.isChosen.clientAddress, !HostText.isWildcard(clientAddress), clientAddress != host {
                 warnings.append("\(line)the client address \(host) counts, not clientPortAddress=\(clientAddress)")
             }
             clientPort = port
             clientAddress = host
-        } else if !settings.clientPortIsChosen {
+        } else if !settings.isChosen.clientPort {
             settings.servesClients = false
             if !hasSecurePort { warnings.append("server.\(member.id) has no clientPort: it serves no clients") }
         }
@@ -51,7 +51,7 @@ extension ServerConfiguration {
             if port != security.securePort {
                 warnings.append(
                     "\(line)\(host):\(port) is not opened for clients without TLS; the file says where they connect")
-            } else if security.secureAddress == nil, !settings.clientAddressIsChosen, !host.contains(";") {
+            } else if security.secureAddress == nil, !settings.isChosen.clientAddress, !host.contains(";") {
                 security.secureAddress = host
             }
         }
@@ -99,7 +99,7 @@ extension ServerConfiguration {
             return nil
         }
         return "the line server.\(member.id) has no port for clients without TLS any more; \(port) stays open until "
-            + (ensemble?.clientPortIsChosen == true ? "clientPort is removed and " : "") + "this server is restarted"
+            + (ensemble?.isChosen.clientPort == true ? "clientPort is removed and " : "") + "this server is restarted"
     }
 
     private static func bad(_ sentence: String) -> ZooKeeperError {

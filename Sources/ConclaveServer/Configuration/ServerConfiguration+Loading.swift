@@ -14,38 +14,9 @@ extension ServerConfiguration {
     public static func load(
         file: String
     ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
-        try load(file: file, javaOptions: JavaOptions())
-    }
-
-    /// - Parameter javaOptions: they count where the file says nothing.
-    package static func load(
-        file: String, javaOptions: JavaOptions
-    ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
-        var parser = ConfigurationParser(file: file)
-        try parser.take(properties(of: file, required(file)))
-        let files = ConfigurationFiles(main: file)
-        if let dynamic = parser.dynamicFile {
-            let bytes = try required(dynamic.path)
-            try parser.takeDynamic(
-                properties(of: dynamic.path, bytes), version: DynamicFile.version(ofFileNamed: dynamic.path))
-            // As long as the list stands in the main file, a change cannot have been under way.
-            if let bytes = try read(files.next) {
-                try parser.takePending(properties(of: files.next, bytes), file: files.next)
-            }
-        }
-        javaOptions.apply(to: &parser)
-        var (configuration, warnings) = try parser.finish()
-        configuration.ensemble?.files = files
-        warnings += configuration.takeFolders(of: parser)
-        // Members of ensembles are told when it is known which one this is.
-        if configuration.ensemble == nil, HostText.isLoopback(configuration.clientAddress),
-            parser.line(of: "clientPortAddress") == 0, configuration.security.secureAddress == nil
-        {
-            let line = parser.line(of: configuration.hasPlainPort ? "clientPort" : "secureClientPort")
-            warnings.append("\(file):\(line): \(Self.onlyLocal(configuration.clientAddress))")
-        }
-        warnings += try configuration.identify()
-        return (configuration, warnings)
+        var warnings: [String] = []
+        let loaded = try ConfigurationSource(file: file).load(warnings: &warnings)
+        return (loaded.configuration, warnings)
     }
 
     /// Settles which member of its ensemble a server is: the one that the settings name, or else the one that the file
@@ -54,30 +25,37 @@ extension ServerConfiguration {
     package mutating func identify() throws(ZooKeeperError) -> [String] {
         guard let ensemble else { return [] }
         if let id = ensemble.myID { return try identify(as: id) }
-        let path = dataDirectory + (dataDirectory.hasSuffix("/") ? "" : "/") + "myid"
-        guard let bytes = try Self.read(path) else {
+        guard let id = try storedID() else {
             let text = "the file is missing: it holds the number N of this server's line server.N"
-            throw ZooKeeperError(.badConfiguration, message: "\(path): \(text)")
+            throw ZooKeeperError(.badConfiguration, message: "\(idPath): \(text)")
         }
+        do throws(ZooKeeperError) {
+            return try identify(as: id)
+        } catch {
+            // What contradicts another line names that line itself.
+            guard ensemble.configuration.member(id) == nil else { throw error }
+            throw ZooKeeperError(.badConfiguration, message: "\(idPath): \(error.message)")
+        }
+    }
+
+    var idPath: String { dataDirectory + (dataDirectory.hasSuffix("/") ? "" : "/") + "myid" }
+
+    /// `nil` if there is no file `myid`. Blocks.
+    func storedID() throws(ZooKeeperError) -> ServerID? {
+        guard let bytes = try Self.read(idPath) else { return nil }
         let lines = Properties.text(of: bytes)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         let line = String(lines[0].filter { !$0.isWhitespace })
         guard let number = Int64(line) else {
             throw ZooKeeperError(
-                .badConfiguration, message: "\(path): must hold a whole number, found \"\(line.prefix(40))\"")
+                .badConfiguration, message: "\(idPath): must hold a whole number, found \"\(line.prefix(40))\"")
         }
-        do throws(ZooKeeperError) {
-            return try identify(as: ServerID(rawValue: number))
-        } catch {
-            // What contradicts another line names that line itself.
-            guard ensemble.configuration.member(ServerID(rawValue: number)) == nil else { throw error }
-            throw ZooKeeperError(.badConfiguration, message: "\(path): \(error.message)")
-        }
+        return ServerID(rawValue: number)
     }
 
     /// Takes the folders that Apache's server has made of the same lines, if they are there: it takes quotes and comments for a
     /// part of a name, and every file for ISO 8859-1. The data would seem to be gone otherwise.
-    private mutating func takeFolders(of parser: ConfigurationParser) -> [String] {
+    mutating func takeFolders(of parser: ConfigurationParser) -> [String] {
         var warnings: [String] = []
         func folder(_ key: String, _ meant: String?) -> String? {
             guard let written = parser.folders[key], let meant else { return meant }
@@ -88,7 +66,7 @@ extension ServerConfiguration {
                 return meant
             }
             warnings.append(
-                "\(parser.reader.file):\(parser.line(of: key)): \(key) is the folder \(found), which is there")
+                "\(parser.reader.place(parser.line(of: key))): \(key) is the folder \(found), which is there")
             return found
         }
         dataDirectory = folder("dataDir", dataDirectory) ?? dataDirectory
@@ -96,14 +74,7 @@ extension ServerConfiguration {
         return warnings
     }
 
-    private static func required(_ path: String) throws(ZooKeeperError) -> [UInt8] {
-        guard let bytes = try read(path) else {
-            throw ZooKeeperError(.badConfiguration, message: "\(path): No such file or directory")
-        }
-        return bytes
-    }
-
-    private static func read(_ path: String) throws(ZooKeeperError) -> [UInt8]? {
+    static func read(_ path: String) throws(ZooKeeperError) -> [UInt8]? {
         do {
             return try ConfigurationFiles.read(path)
         } catch {

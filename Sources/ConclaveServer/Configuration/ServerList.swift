@@ -101,7 +101,7 @@ extension StringProtocol {
 }
 
 extension Substring {
-    fileprivate var trimmed: Substring {
+    var trimmed: Substring {
         var text = drop { $0.isWhitespace }
         while let last = text.last, last.isWhitespace { text.removeLast() }
         return text

@@ -26,6 +26,13 @@ struct StaticFile {
     /// Whether the list of servers stands in this file.
     var holdsList: Bool { properties.entries.contains { ServerList.contains(key: $0.key) } }
 
+    /// Whether ``naming(dynamicFile:_:)`` can change the line of a key.
+    static func mayRewrite(_ key: String) -> Bool {
+        ServerList.contains(key: key)
+            || ["dynamicConfigFile", "peerType", "clientPort", "clientPortAddress", "conclave.ignoreListedClientPort"]
+                .contains(key)
+    }
+
     /// The file without a list of servers, and with the name of the file that holds it instead.
     func naming(dynamicFile path: String, _ clients: ClientLines) -> [UInt8] {
         var (replaced, added) = (["dynamicConfigFile", "peerType"], "")

@@ -139,9 +139,13 @@ struct ValueReader {
 
     // MARK: Messages
 
-    mutating func warn(_ line: Int, _ sentence: String) {
-        warnings.append("\(origins[line] ?? "\(file):\(line)"): \(sentence)")
-    }
+    /// For the start of a message: `file:line`, or a variable.
+    func place(_ line: Int) -> String { origins[line] ?? "\(file):\(line)" }
+
+    /// For the middle of a sentence: `line 3`, or a variable.
+    func mention(_ line: Int) -> String { origins[line] ?? "line \(line)" }
+
+    mutating func warn(_ line: Int, _ sentence: String) { warnings.append("\(place(line)): \(sentence)") }
 
     mutating func warn(_ sentence: String) { warnings.append("\(file): \(sentence)") }
 

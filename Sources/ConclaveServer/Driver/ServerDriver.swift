@@ -17,7 +17,7 @@ final class ServerDriver {
     private static let roundsPerTurn = 5
 
     let loop: EventLoop
-    let configuration: ServerConfiguration
+    private(set) var configuration: ServerConfiguration
     var replica: ReplicaMachine
     /// What the machine has asked for and is not done yet.
     var output = ReplicaOutput()
@@ -108,6 +108,15 @@ final class ServerDriver {
         replica.handle(.start, at: exactMoment)
         // Who waits for the start may ask for the role at once.
         performOutput()
+    }
+
+    /// See ``ZooKeeperServer/reload(_:)``.
+    func reload(_ new: ServerConfiguration?) {
+        guard !isStopping else { return }
+        securityWatch.lookNow()
+        guard let new else { return }
+        ConfigurationReload.apply(new, to: &configuration)
+        monitor.reload(adminConfiguration)
     }
 
     private func stopAccepting() {

@@ -104,6 +104,7 @@ enum Starter {
                     alone: server, rules: configuration.storageRules, replayed: data.recovered.replayed,
                     now: SystemClock.now())
             }
+        if configuration.ensemble?.beginsWithAllVoters == true { replica.beginOnlyWithAllVoters() }
         replica.assess(data.found)
         let driver = ServerDriver(
             loop: loop, configuration: configuration, security: security, audit: audit, replica: replica, log: log,

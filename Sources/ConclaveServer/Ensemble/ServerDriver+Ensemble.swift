@@ -31,7 +31,7 @@ extension ServerDriver: PeerNetworkDelegate {
         }
         do throws(ZooKeeperError) {
             if isInForce {
-                guard !replica.isJoining else { return }
+                guard !replica.isJoining || files.holdsOnlyList else { return }
                 let member = ensemble.myID.flatMap(next.member)
                 try files.activate(next, clients: configuration.clientLines(after: member))
                 if let warning = configuration.plainPortWarning(after: member) { note(.warning, warning) }

@@ -15,6 +15,8 @@ final class SecurityWatch {
     private let intervalMilliseconds: Int64
     private let log: ServerLog
     private var unusedLists: [String]
+    /// The next look at the passwords; `nil` during one.
+    private var nextLook: (timer: TimerToken, passwords: PasswordReload)?
     /// `nil` when the watch has ended.
     private var handlers: (newLists: () -> Void, newPasswords: (Passwords) -> Void)?
 
@@ -35,7 +37,16 @@ final class SecurityWatch {
 
     func stop() { handlers = nil }
 
-    private func later(_ milliseconds: Int64, _ body: @escaping (SecurityWatch) -> Void) {
+    /// Looks at all files, also at stores that are not watched.
+    func lookNow() {
+        for index in certificates.indices { refresh(index) }
+        guard let (timer, passwords) = nextLook else { return }
+        loop.cancel(timer)
+        watch(passwords, after: 0)
+    }
+
+    @discardableResult
+    private func later(_ milliseconds: Int64, _ body: @escaping (SecurityWatch) -> Void) -> TimerToken {
         loop.schedule(at: loop.now.advanced(byMilliseconds: milliseconds)) { [weak self] in
             if let self, handlers != nil { body(self) }
         }
@@ -53,13 +64,16 @@ final class SecurityWatch {
             }
         }
         later(intervalMilliseconds) { watch in
-            let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
             for (index, certificate) in watch.certificates.enumerated() where certificate.store.reloads {
-                certificate.store.source.refreshAside { change in
-                    if change != .none { loop.submit { confined.withValue { $0.changed(index, change) } } }
-                }
+                watch.refresh(index)
             }
             watch.watchCertificates()
+        }
+    }
+
+    private func refresh(_ index: Int) {
+        certificates[index].store.source.refreshAside { [loop, confined = LoopConfined(self, on: loop)] change in
+            if change != .none { loop.submit { confined.withValue { $0.changed(index, change) } } }
         }
     }
 
@@ -74,7 +88,8 @@ final class SecurityWatch {
     // MARK: Passwords
 
     private func watch(_ passwords: PasswordReload, after milliseconds: Int64) {
-        later(milliseconds) { watch in
+        let timer = later(milliseconds) { watch in
+            watch.nextLook = nil
             let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
             do {
                 // A disk may stand still.
@@ -87,6 +102,7 @@ final class SecurityWatch {
                 watch.changed(passwords, .failed("\(error)"))
             }
         }
+        nextLook = (timer, passwords)
     }
 
     private func changed(_ passwords: PasswordReload, _ change: PasswordReload.Change) {

@@ -1,0 +1,34 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveReplica
+import ConclaveSystem
+
+/// `/livez` and `/readyz`, on both HTTP ports and for everybody.
+struct HealthHandler {
+    let context: AdminContext
+
+    /// `nil` for any other path.
+    func response(to request: HTTPRequest) throws(HTTPError) -> HTTPResponse? {
+        let failure: String?
+        switch request.path {
+        case "/livez": failure = health.livenessFailure
+        case "/readyz": failure = health.readinessFailure(isOrdered: false)
+        case "/readyz/ordered": failure = health.readinessFailure(isOrdered: true)
+        default: return nil
+        }
+        try request.require("GET")
+        return .json(["serving": context.server.role.hasQuorum, "error": failure], status: failure == nil ? 200 : 503)
+    }
+
+    private var health: Health {
+        let server = context.server
+        let (ensemble, waits) = (server.ensemble, server.obstacles)
+        return Health(
+            role: server.role, tickMilliseconds: server.options.tickMilliseconds,
+            uptimeMilliseconds: context.uptimeMilliseconds,
+            writeMilliseconds: waits.writeSince.map { SystemClock.now().milliseconds(since: $0) } ?? 0,
+            knowsLeader: ensemble?.leader != nil, isHealing: waits.isHealing,
+            leaderServesClients: server.options.leaderServesClients,
+            missesLaterVoter: ensemble.map { own in waits.absentVoters.contains { $0 > own.myID } } ?? false)
+    }
+}

@@ -1,0 +1,48 @@
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+
+/// Reads a server's configuration, certificates and passwords again at each SIGHUP.
+struct Reloader: Sendable {
+    private typealias Reading = (result: Result<LoadedConfiguration, any Error>, warnings: [String])
+
+    /// Keeps those that come during the start.
+    let signals: AsyncStream<Signal>
+    /// `nil` if the command line has said everything.
+    let source: ConfigurationSource?
+    let started: LoadedConfiguration
+
+    /// Until the task is cancelled.
+    func run(_ server: ZooKeeperServer, log: (ServerEvent) -> Void, notify: (String) -> Void) async {
+        var reload = ConfigurationReload(started)
+        for await _ in signals where !Task.isCancelled {
+            notify("RELOADING=1")
+            let (result, warnings) = await read()
+            for warning in warnings { log(ServerEvent(.warning, warning)) }
+            switch result {
+            case .success(let loaded):
+                await server.reload(loaded.configuration)
+                reload.take(loaded).forEach(log)
+            case .failure(let error):
+                await server.reload(nil)
+                log(ServerEvent(.error, "the configuration stays as it was: \(Tool.failure(error).message)"))
+            }
+            if !Task.isCancelled { notify("READY=1") }
+        }
+    }
+
+    /// On a thread of its own, since a disk may stand still.
+    private func read() async -> Reading {
+        let reading = OneShot<Reading>()
+        do {
+            _ = try ThreadHandle(name: "conclave-reload") {
+                var warnings: [String] = []
+                let result = Result<LoadedConfiguration, any Error> { try source?.load(warnings: &warnings) ?? started }
+                reading.fire((result, warnings))
+            }
+        } catch {
+            return (.failure(error), [])
+        }
+        return await reading.outcome()
+    }
+}

@@ -1,0 +1,63 @@
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+
+/// A server as a process, from its start to its end: what it tells its supervisor, and what signals do to it.
+struct ServerRun: Sendable {
+    private static let statusKinds: Set<ServerEvent.Kind> = [.looking, .leading, .following, .healing, .cannotHeal]
+
+    private let context: ToolContext
+    private let output: ServerOutput
+    /// To the `conclave quorum` that has started this process.
+    private let supervisor: Console?
+    private let notifier: ServiceNotifier?
+    private let notifierHasFailed = OneShot<Void>()
+
+    init(_ context: ToolContext, _ output: ServerOutput) {
+        self.context = context
+        self.output = output
+        supervisor = context.environment[ServerReport.variable] == nil ? nil : context.console
+        let address = context.environment[ServiceNotifier.variable, default: ""]
+        notifier = address.isEmpty ? nil : ServiceNotifier(address: address)
+    }
+
+    func start(_ loaded: LoadedConfiguration) async throws -> ZooKeeperServer {
+        try loaded.storeID()
+        var configuration = loaded.configuration
+        configuration.onEvent = { event in
+            output.record(event)
+            if event.kind != .other { supervisor?.errorLine(ServerReport.event(event).line) }
+            if Self.statusKinds.contains(event.kind) { notify("STATUS=\(event.message)") }
+        }
+        return try await ZooKeeperServer.start(configuration)
+    }
+
+    /// Returns when a signal has stopped the server: that is its regular end, and no failure.
+    func serve(_ server: ZooKeeperServer, reloading reloader: Reloader?) async throws {
+        // Not when it has a quorum: whoever starts the members one by one would wait for the first for ever.
+        notify("READY=1")
+        let announcement = Task {
+            await server.untilServing()
+            guard server.isServing else { return }
+            output.announce("serving clients on \(server.listeningAddress)")
+            if let address = server.secureAddress { output.announce("serving clients with TLS on \(address)") }
+            supervisor?.errorLine(ServerReport.ready(address: "\(server.listeningAddress)").line)
+        }
+        defer { announcement.cancel() }
+        let reloads = Task { await reloader?.run(server, log: output.record, notify: notify) }
+        defer { reloads.cancel() }
+        let stop: @Sendable (Int32) -> Void = { _ in
+            reloads.cancel()
+            notify("STOPPING=1")
+            Task { await server.stop() }
+        }
+        try await context.interrupts.handled(by: stop) { try await server.untilStopped() }
+    }
+
+    private func notify(_ state: String) {
+        do { try notifier?.send(state) } catch {
+            guard notifierHasFailed.fire(()) else { return }
+            output.record(ServerEvent(.warning, "cannot notify systemd at \(ServiceNotifier.variable): \(error)"))
+        }
+    }
+}

@@ -1,0 +1,50 @@
+import ConclaveSystem
+
+#if canImport(Glibc)
+import Glibc
+#elseif canImport(Musl)
+import Musl
+#elseif canImport(Darwin)
+import Darwin
+#endif
+
+/// Tells systemd the state of a service with `Type=notify`.
+///
+/// - Source: sd_notify(3).
+struct ServiceNotifier: Sendable {
+    static let variable = "NOTIFY_SOCKET"
+
+    /// A path, or `@` and a name in Linux's abstract namespace.
+    let address: String
+
+    /// Sends lines such as `READY=1` in one datagram. Waits at most a second for room.
+    func send(_ state: String) throws(SystemError) {
+        var (target, name) = (sockaddr_un(), Array(address.utf8))
+        let room = MemoryLayout.size(ofValue: target.sun_path)
+        guard address.hasPrefix("/") || address.hasPrefix("@"), name.count < room else {
+            throw SystemError("the address of a local socket", errno: .invalid)
+        }
+        if address.hasPrefix("@") { name[0] = 0 }
+        target.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &target.sun_path) { $0.copyBytes(from: name) }
+        // Zeros behind an abstract name would be a part of it.
+        let length = socklen_t(MemoryLayout<sockaddr_un>.size - room + name.count)
+        #if canImport(Glibc)
+        let number = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
+        #else
+        let number = socket(AF_UNIX, SOCK_DGRAM, 0)
+        #endif
+        guard number >= 0 else { throw SystemError("socket") }
+        defer { FileDescriptor(rawValue: number).close() }
+        var patience = timeval(tv_sec: 1, tv_usec: 0)
+        guard setsockopt(number, SOL_SOCKET, SO_SNDTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size)) == 0 else {
+            throw SystemError("setsockopt")
+        }
+        let sent = withUnsafePointer(to: &target) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                sendto(number, state, state.utf8.count, 0, $0, length)
+            }
+        }
+        guard sent >= 0 else { throw SystemError("sendto") }
+    }
+}

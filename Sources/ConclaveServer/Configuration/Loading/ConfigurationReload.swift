@@ -1,0 +1,38 @@
+import ConclaveCore
+
+/// Decides which changes of the configuration a running server takes, and which need a restart.
+package struct ConfigurationReload: Sendable {
+    private typealias Copy = @Sendable (inout ServerConfiguration, ServerConfiguration) -> Void
+
+    private static let reloadable: [String: Copy] = [
+        "4lw.commands.whitelist": { $0.fourLetterWords = $1.fourLetterWords },
+        "conclave.wordsFrom": { $0.security.tellsOnlyLoopback = $1.security.tellsOnlyLoopback },
+        "maxClientCnxns": { $0.maximumConnectionsPerAddress = $1.maximumConnectionsPerAddress },
+        "maxCnxns": { $0.maximumConnections = $1.maximumConnections },
+        "fsync.warningthresholdms": { $0.slowSyncMilliseconds = $1.slowSyncMilliseconds },
+    ]
+
+    /// What is in force.
+    private var values: [String: String]
+
+    package init(_ started: LoadedConfiguration) { values = started.values }
+
+    /// - Returns: lines for the log. They name keys, never values.
+    package mutating func take(_ new: LoadedConfiguration) -> [ServerEvent] {
+        // A reconfiguration has rewritten these lines, and is in force.
+        let wasRewritten = new.values["dynamicConfigFile"].map { $0 != values["dynamicConfigFile"] } ?? false
+        let changed = Set(values.keys).union(new.values.keys).sorted().filter {
+            values[$0] != new.values[$0] && !(wasRewritten && StaticFile.mayRewrite($0))
+        }
+        let taken = changed.filter { Self.reloadable[$0] != nil }
+        for key in taken { values[key] = new.values[key] }
+        let news = taken.isEmpty ? "" : "; now in force: " + taken.joined(separator: ", ")
+        let waiting = changed.filter { Self.reloadable[$0] == nil }.joined(separator: ", ")
+        return (waiting.isEmpty ? [] : [ServerEvent(.warning, "these changes need a restart: \(waiting)")])
+            + [ServerEvent(.info, "configuration reloaded\(news)")]
+    }
+
+    static func apply(_ new: ServerConfiguration, to running: inout ServerConfiguration) {
+        for copy in reloadable.values { copy(&running, new) }
+    }
+}

@@ -1,0 +1,167 @@
+import ConclaveAdmin
+import ConclaveConsensus
+import ConclaveCore
+
+/// Where a server's configuration comes from. It can be read any number of times, and nothing is written.
+///
+/// Of several values for a key the first counts: `CONCLAVE_CFG_…`, the file or else `ZOO_…`, Java's options, defaults.
+package struct ConfigurationSource: Sendable {
+    private typealias Assignment = ServerEnvironment.Assignment
+
+    private let file: String?
+    private let environment: ServerEnvironment
+    private let javaOptions: JavaOptions
+    private let hostName: String
+
+    /// - Parameter file: with one, no `ZOO_…` variable is read: Apache's scripts leave some in many environments.
+    package init(file: String?, environment: [String: String] = [:], hostName: String = "") {
+        self.file = file
+        self.environment = ServerEnvironment(environment)
+        self.hostName = hostName
+        javaOptions = JavaOptions(environment: environment)
+    }
+
+    package var isEmpty: Bool { file == nil && !isImage && variables.isEmpty }
+    /// The names of Conclave's own variables that are set.
+    package var variables: [String] { environment.ownNames }
+    private var isImage: Bool { file == nil && environment.hasImageVariables }
+
+    /// Blocks.
+    ///
+    /// - Parameter warnings: gets those about variables also if this throws: a misspelt one may be the cause.
+    /// - Throws: `.badConfiguration`.
+    package func load(warnings: inout [String]) throws(ZooKeeperError) -> LoadedConfiguration {
+        let path = file == nil ? try mountedFile() : file
+        if file == nil { warnings += environment.strays(beside: path) }
+        var assignments = isImage && path == nil ? try environment.imageFile() : []
+        assignments += try environment.overrides(warnings: &warnings)
+        var parser = try parser(path, assignments)
+        var (configuration, found) = try parser.finish()
+        found += configuration.takeFolders(of: parser)
+        if isImage {
+            // Apache's defaults. As keys they would open the admin port.
+            configuration.http.adminAddress = configuration.http.adminAddress ?? "0.0.0.0"
+            configuration.http.metricsAddress = configuration.http.metricsAddress ?? "0.0.0.0"
+        }
+        // Members of ensembles are told when it is known which one this is.
+        if configuration.ensemble == nil, HostText.isLoopback(configuration.clientAddress),
+            parser.line(of: "clientPortAddress") == 0, configuration.security.secureAddress == nil
+        {
+            let line = parser.line(of: configuration.hasPlainPort ? "clientPort" : "secureClientPort")
+            found.append("\(parser.reader.place(line)): \(ServerConfiguration.onlyLocal(configuration.clientAddress))")
+        }
+        let declared = configuration.ensemble?.configuration
+        let newID = try identify(&configuration, warnings: &found)
+        // A file that all members share is not theirs to rewrite.
+        let isShared = environment[ServerEnvironment.idVariable] != nil
+        let isAssigned = assignments.contains { ServerList.contains(key: $0.key) || $0.key == "dynamicConfigFile" }
+        if let path, !isAssigned, !isShared || parser.dynamicFile != nil {
+            configuration.ensemble?.files = ConfigurationFiles(main: path)
+        } else if let declared {
+            try Self.takeStoredList(into: &configuration, inPlaceOf: declared, warnings: &found)
+        }
+        warnings += found
+        return LoadedConfiguration(configuration, values: parser.values, newID: newID)
+    }
+
+    private func mountedFile() throws(ZooKeeperError) -> String? {
+        guard let folder = environment["ZOO_CONF_DIR"] else { return nil }
+        return try ServerConfiguration.read(folder + "/zoo.cfg") == nil ? nil : folder + "/zoo.cfg"
+    }
+
+    private func parser(_ path: String?, _ assignments: [Assignment]) throws(ZooKeeperError) -> ConfigurationParser {
+        var parser = ConfigurationParser(file: path ?? "environment")
+        if isImage { parser.configuration.clientAddress = "0.0.0.0" }
+        if let path {
+            let replaced = Set(assignments.map(\.key))
+            try parser.take(Self.properties(path).without { replaced.contains(ConfigurationKey.plain($0)) })
+        }
+        let all = (path == nil ? defaults(beside: assignments) : []) + assignments
+        let last = Dictionary(all.enumerated().map { ($1.key, $0) }) { $1 }
+        for (index, assignment) in all.enumerated() where last[assignment.key] == index {
+            // Beyond the lines of any file, and those of Java's options.
+            let line = 4 * ConfigurationFiles.sizeLimit + index
+            parser.reader.origins[line] = assignment.origin
+            try parser.take(Properties.Entry(key: assignment.key, value: assignment.value, line: line))
+        }
+        if let dynamic = parser.dynamicFile?.path {
+            try parser.takeDynamic(Self.properties(dynamic), version: DynamicFile.version(ofFileNamed: dynamic))
+            // As long as the list stands in the main file, a change cannot have been under way.
+            if let next = path.map({ ConfigurationFiles(main: $0).next }),
+                let bytes = try ServerConfiguration.read(next)
+            {
+                try parser.takePending(ServerConfiguration.properties(of: next, bytes), file: next)
+            }
+        }
+        javaOptions.apply(to: &parser)
+        return parser
+    }
+
+    /// Where clients connect if no variable says so.
+    private func defaults(beside assignments: [Assignment]) -> [Assignment] {
+        let keys = assignments.map(\.key)
+        if keys.contains(where: { $0.hasPrefix("server.") || $0 == "dynamicConfigFile" }) { return [] }
+        let hasPort = keys.contains("clientPort")
+        if isImage {
+            let line = "localhost:2888:3888" + (hasPort ? "" : ";2181")
+            return [Assignment(origin: "ZOO_SERVERS", key: "server.1", value: line)]
+        }
+        if hasPort || keys.contains("secureClientPort") { return [] }
+        return [Assignment(origin: "environment", key: "clientPort", value: "2181")]
+    }
+
+    /// - Returns: the id, if the data directory does not have it yet.
+    private func identify(_ configuration: inout ServerConfiguration, warnings: inout [String]) throws(ZooKeeperError)
+        -> ServerID?
+    {
+        guard let identity = try ServerIdentity(environment, hostName: hostName, isImage: isImage) else {
+            warnings += try configuration.identify()
+            return nil
+        }
+        guard let list = configuration.ensemble?.configuration else {
+            try identity.checkMayStandAlone()
+            return nil
+        }
+        let stored = try configuration.storedID()
+        let id = try identity.reconciled(with: stored, at: configuration.idPath, warnings: &warnings)
+        configuration.ensemble?.configuration = try identity.completing(list)
+        if case .ordinal = identity { configuration.ensemble?.beginsWithAllVoters = true }
+        warnings += try configuration.identify(as: id)
+        return stored == nil ? id : nil
+    }
+
+    /// Takes the list that the servers have agreed on. Where clients connect stays as it was declared.
+    private static func takeStoredList(
+        into configuration: inout ServerConfiguration, inPlaceOf declared: EnsembleConfiguration,
+        warnings: inout [String]
+    ) throws(ZooKeeperError) {
+        let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
+        configuration.ensemble?.files = files
+        guard let stored = try list(in: files.main), let me = configuration.ensemble?.me else { return }
+        for member in declared.members where stored.member(member.id) != member {
+            warnings.append("server.\(member.id) is not so in \(files.main), which counts; reconfig changes that list")
+        }
+        guard stored.member(me.id) != nil else {
+            // Not the declared list: servers that have not been added yet could be a majority of it.
+            configuration.ensemble?.configuration = try stored.joined(by: me)
+            return
+        }
+        configuration.ensemble?.configuration = stored
+        configuration.ensemble?.pending = try list(in: files.next).flatMap { $0.version > stored.version ? $0 : nil }
+    }
+
+    private static func list(in path: String) throws(ZooKeeperError) -> EnsembleConfiguration? {
+        guard let bytes = try ServerConfiguration.read(path) else { return nil }
+        var file = DynamicFile(file: path)
+        try file.take(ServerConfiguration.properties(of: path, bytes), versionIsAllowed: true)
+        guard !file.list.servers.isEmpty else { throw file.reader.error(at: 0, "names no server (server.N)") }
+        return try file.list.configuration(file.reader)
+    }
+
+    private static func properties(_ path: String) throws(ZooKeeperError) -> Properties {
+        guard let bytes = try ServerConfiguration.read(path) else {
+            throw ZooKeeperError(.badConfiguration, message: "\(path): No such file or directory")
+        }
+        return try ServerConfiguration.properties(of: path, bytes)
+    }
+}

@@ -1,0 +1,153 @@
+import ConclaveCore
+
+/// The environment variables that configure a server.
+///
+/// ```
+/// CONCLAVE_CFG_TICK_TIME=2000    any key; case and punctuation of its name do not count
+/// CONCLAVE_MY_ID=ordinal         see ``ServerIdentity``
+/// ZOO_TICK_TIME=2000             as in the official image of Apache ZooKeeper
+/// ```
+///
+/// An empty variable counts as one that is not set.
+///
+/// - Source: `Dockerfile` and `docker-entrypoint.sh` of 31z4/zookeeper-docker 3.9, for the names and defaults of `ZOO_…`.
+struct ServerEnvironment: Sendable {
+    /// A key with its value, and the variable that says so.
+    struct Assignment: Equatable {
+        let origin: String
+        let key: String
+        let value: String
+    }
+
+    static let prefix = "CONCLAVE_CFG_"
+    static let idVariable = "CONCLAVE_MY_ID"
+
+    private static let imageKeys: [(variable: String, key: String, standard: String?)] = [
+        ("ZOO_DATA_DIR", "dataDir", "/data"), ("ZOO_DATA_LOG_DIR", "dataLogDir", "/datalog"),
+        ("ZOO_TICK_TIME", "tickTime", "2000"), ("ZOO_INIT_LIMIT", "initLimit", "5"),
+        ("ZOO_SYNC_LIMIT", "syncLimit", "2"), ("ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60"),
+        ("ZOO_AUTOPURGE_SNAPRETAINCOUNT", "autopurge.snapRetainCount", "3"),
+        ("ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "0"),
+        ("ZOO_STANDALONE_ENABLED", "standaloneEnabled", "true"),
+        ("ZOO_ADMINSERVER_ENABLED", "admin.enableServer", "true"),
+        ("ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", nil),
+    ]
+    /// Lines of a file, separated by blanks.
+    private static let imageLists = ["ZOO_SERVERS", "ZOO_CFG_EXTRA"]
+    private static let imageVariables = imageKeys.map(\.variable) + imageLists + ["ZOO_MY_ID", "ZOO_CONF_DIR"]
+    /// Keys that end in a number or a name of the user's.
+    private static let families = ["server.", "group.", "weight.", "authProvider.", "superUser."]
+    private static let keys = ConfigurationKey.all.map(\.name).filter { !$0.hasSuffix(".") }
+    private static let keysByLetters = Dictionary(keys.map { (letters(of: $0), $0) }) { first, _ in first }
+
+    private let variables: [String: String]
+
+    init(_ variables: [String: String]) {
+        self.variables = variables.filter { !$1.isEmpty && !Self.isServiceLink($0, $1) }
+    }
+
+    subscript(name: String) -> String? { variables[name] }
+
+    /// Those of Conclave that are set, sorted.
+    var ownNames: [String] { variables.keys.filter { $0.hasPrefix(Self.prefix) || $0 == Self.idVariable }.sorted() }
+    var hasImageVariables: Bool { Self.imageVariables.contains { variables[$0] != nil } }
+
+    /// What `CONCLAVE_CFG_…` say.
+    ///
+    /// - Throws: `.badConfiguration` if two spellings give one key different values.
+    func overrides(warnings: inout [String]) throws(ZooKeeperError) -> [Assignment] {
+        var found: [String: Assignment] = [:]
+        for name in ownNames where name != Self.idVariable {
+            let rest = String(name.dropFirst(Self.prefix.count))
+            guard let key = Self.key(named: rest), let value = variables[name] else {
+                let meant = NearestName.suggestion(for: Self.letters(of: rest), among: Self.keysByLetters.keys)
+                let hint = meant.flatMap { Self.keysByLetters[$0] }.map(Self.hint)
+                warnings.append("unknown variable \(name) has no effect\(hint ?? "")")
+                continue
+            }
+            // A secret that was made from a file often ends in a newline.
+            let assignment = Assignment(origin: name, key: key, value: String(value[...].trimmed))
+            if let other = found.updateValue(assignment, forKey: key), other.value != assignment.value {
+                throw ZooKeeperError(.badConfiguration, message: "\(other.origin) and \(name) both set \(key)")
+            }
+        }
+        return found.values.sorted { $0.origin < $1.origin }
+    }
+
+    /// The file that the official image would write, but for its default list of servers.
+    func imageFile() throws(ZooKeeperError) -> [Assignment] {
+        var all = Self.imageKeys.compactMap { variable, key, standard in
+            (variables[variable] ?? standard).map {
+                Assignment(origin: variable, key: key, value: String($0[...].trimmed))
+            }
+        }
+        for name in Self.imageLists {
+            let text = variables[name, default: ""].split(whereSeparator: \.isWhitespace).joined(separator: "\n")
+            all += try ServerConfiguration.properties(of: name, Array(text.utf8)).entries.map {
+                Assignment(origin: name, key: $0.key, value: $0.value)
+            }
+        }
+        return all
+    }
+
+    /// Warnings about variables that look as if they were meant for the server, and do nothing. They hold no values.
+    ///
+    /// - Parameter file: takes the place of the official image's variables.
+    func strays(beside file: String?) -> [String] {
+        variables.keys.sorted().compactMap { name in
+            guard let start = ["ZOO_", "CONCLAVE_"].first(where: name.hasPrefix) else { return nil }
+            if Self.imageVariables.contains(name) {
+                let isSetting =
+                    Self.imageLists.contains(name)
+                    || Self.imageKeys.contains { $0.variable == name && $0.standard != variables[name] }
+                return isSetting ? file.map { "\(name) has no effect: \($0) counts" } : nil
+            }
+            if ["ZOO_LOG_DIR", "ZOO_LOG4J_PROP"].contains(name) {
+                return "\(name) has no effect: the log goes to the standard error output"
+            }
+            let rest = String(name.dropFirst(start.count))
+            let near =
+                start == "ZOO_"
+                ? NearestName.suggestion(for: name, among: Self.imageVariables)
+                : rest == "MYID" ? Self.idVariable : nil
+            let hint = Self.key(named: rest).map(Self.hint) ?? near.map { "; did you mean \($0)?" }
+            // The other commands of the tool have many that begin with CONCLAVE_.
+            return start == "ZOO_" || hint != nil ? "unknown variable \(name) has no effect\(hint ?? "")" : nil
+        }
+    }
+
+    /// The usual spelling: `ssl.keyStore.location` is `CONCLAVE_CFG_SSL_KEY_STORE_LOCATION`.
+    static func variable(for key: String) -> String {
+        var (name, wasSmall) = (prefix, false)
+        for character in key {
+            if wasSmall, character.isUppercase { name += "_" }
+            name += character.isLetter || character.isNumber ? character.uppercased() : "_"
+            wasSmall = character.isLowercase
+        }
+        return name
+    }
+
+    private static func hint(_ key: String) -> String {
+        "\(ConfigurationKey.consequence(without: key)); did you mean \(variable(for: key))?"
+    }
+
+    private static func key(named name: String) -> String? {
+        let name = letters(of: name)
+        if let key = keysByLetters[name] ?? keysByLetters[String(name.trimmingPrefix("ZOOKEEPER"))] { return key }
+        guard let family = families.first(where: { name.hasPrefix(letters(of: $0)) }) else { return nil }
+        let rest = name.dropFirst(family.count - 1)
+        guard !rest.isEmpty, !ServerList.contains(key: family) || Int64(rest) != nil else { return nil }
+        return family + rest.lowercased()
+    }
+
+    private static func letters(of name: String) -> String { name.filter { $0.isLetter || $0.isNumber }.uppercased() }
+
+    /// What Kubernetes sets for each Service: `ZOO_SERVICE_HOST`, `ZOO_PORT=tcp://…`, `ZOO_PORT_2181_TCP_ADDR` and so on.
+    private static func isServiceLink(_ name: String, _ value: String) -> Bool {
+        let words = name.split(separator: "_")
+        if words.last == "PORT", ["tcp://", "udp://", "sctp://"].contains(where: value.hasPrefix) { return true }
+        return zip(words, words.dropFirst()).contains { first, second in
+            first == "SERVICE" ? ["HOST", "PORT"].contains(second) : first == "PORT" && Int(second) != nil
+        }
+    }
+}

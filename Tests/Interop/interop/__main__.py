@@ -16,7 +16,7 @@ from . import harness, jute, releases
 
 #: Those that are done quickly come first.
 MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
-           "slow_disk", "full_disk", "healing",
+           "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",

@@ -1,0 +1,25 @@
+# From the top of the checkout:
+#
+#     docker build -f Sources/Deployment/Dockerfile -t conclave:0.1.0 .
+
+FROM swift:6.3-bookworm AS build
+WORKDIR /src
+COPY . .
+RUN .ci/packaged-tool /out/conclave
+
+FROM debian:bookworm-slim
+# TLS and Kerberos load these libraries when they are configured. Schedules need the time zones.
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 libssl3 libstdc++6 tzdata \
+    && rm -rf /var/lib/apt/lists/* \
+    && useradd --uid 1000 --user-group --no-create-home conclave \
+    && install -d -o 1000 -g 0 -m 770 /conf /data /datalog
+COPY --from=build /out/conclave /usr/local/bin/conclave
+
+# The folders and the user id are those of ZooKeeper's official image, so its volumes fit.
+ENV ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog
+USER 1000:1000
+VOLUME ["/data", "/datalog"]
+EXPOSE 2181 2888 3888 8080
+ENTRYPOINT ["conclave"]
+CMD ["server"]

@@ -52,7 +52,6 @@ package struct ReplicaMachine: Sendable {
 
     /// Takes what storage has found out about its files. Before ``ReplicaEvent/start``.
     package mutating func assess(_ data: MemberData) { member.assess(data) }
-
     /// An empty server waits for every voter before it begins a history. Before ``ReplicaEvent/start``.
     package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
 

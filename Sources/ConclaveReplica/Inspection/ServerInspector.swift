@@ -63,7 +63,7 @@ package struct ServerInspector {
 
     /// What may keep the server from serving: the short write that its disk is busy with, lost data, voters that are away.
     package var obstacles: (writeSince: Instant?, isHealing: Bool, absentVoters: [ServerID]) {
-        (replica.member.storage.writesSince, replica.isHealing, replica.member.elector.machine.absentVoters)
+        (replica.member.storage.writesSince, needsData, replica.member.elector.machine.absentVoters)
     }
 
     /// Every open connection, oldest first.

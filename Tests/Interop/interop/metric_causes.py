@@ -170,7 +170,7 @@ def recipes(reader):
     server = standalone().start()
     scenes.hang_recipes(server)
     reader.see(server, {f"conclave_{kind}{end}": value for kind in ("lock", "election", "semaphore", "queue") for end, value in (
-        ("s", 1), ("_holders", 1), ("_waiters", 2), ("_longest_wait_seconds", Between(1, 2 * PATIENCE)))})
+        ("s", 1), ("_holders", 1), ("_waiters", 2), ("_longest_wait_seconds", 0 if kind == "election" else Between(1, 2 * PATIENCE)))})
 
 
 def replication(reader):

@@ -9,8 +9,8 @@ from .admin import command, fetch, samples
 from .harness import ROOT, Failure, expect, expect_equal, wait_until, word
 from .metric_scenes import PATIENCE
 
-#: Kept for Apache's dashboards. Its help line says that it is always 0.
-CONSTANT = {"unrecoverable_error_count"}
+#: Kept for existing dashboards. Their help lines say that they are always 0.
+CONSTANT = {"unrecoverable_error_count", "conclave_election_longest_wait_seconds"}
 #: Asking changes them, or time does.
 MOVING = re.compile(r"uptime|^process_|^open_file|^packets_received|^bytes_received|^num_alive|^non_mtls_local|disk_(free|wait)")
 

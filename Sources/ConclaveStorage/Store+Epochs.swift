@@ -19,11 +19,6 @@ extension Store {
     /// Reads both, and makes what is missing from the newest transaction's epoch.
     ///
     /// - Throws: `.epochs` if they contradict the history or each other.
-    package mutating func loadEpochs() throws(StorageError) -> StoredEpochs {
-        try begin(in: .open)
-        do throws(StorageError) { return try readEpochs() } catch { throw fail(error) }
-    }
-
     mutating func readEpochs() throws(StorageError) -> StoredEpochs {
         let logged = Int64(max(lastZxid, .zero).epoch)
         let current = try currentEpoch(logged)

@@ -1,8 +1,9 @@
 import ConclaveCore
 import ConclaveSimulator
-import ConclaveStorage
 import TestLanes
 import Testing
+
+@testable import ConclaveStorage
 
 /// Folders, markers and epoch files.
 @Suite(.aside) struct DirectoryTests {
@@ -58,7 +59,7 @@ import Testing
     @Test("Epochs begin with that of the history and survive every crash")
     func epochs() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 0, current: 0))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 0, current: 0))
         var disk = store.disk
         disk.capturesCrashes = true
         (store, _, _) = try History.recover(disk.afterCleanEnd())
@@ -67,7 +68,7 @@ import Testing
         #expect(store.disk.contents(of: History.versionFolder + "/currentEpoch") == text("4"))
         let after = store.disk.afterCrash(.nothing, seed: 0)
         (store, _, _) = try History.recover(after)
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 4, current: 4))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 4, current: 4))
 
         disk = after
         disk.capturesCrashes = true
@@ -76,7 +77,7 @@ import Testing
         for survival in Survival.allCases {
             for (operation, image) in store.disk.captures.enumerated() {
                 var (next, _, _) = try History.recover(image.afterCrash(survival, seed: UInt64(operation)))
-                let epochs = try next.loadEpochs()
+                let epochs = try next.readEpochs()
                 #expect(epochs.current == 4)
                 #expect(epochs.accepted == 4 || epochs.accepted == 5)
             }
@@ -90,33 +91,33 @@ import Testing
         _ = try store.append(History.batch((2 * epoch + 1)...(2 * epoch + 3)))
         let disk = store.disk.afterCleanEnd()
         (store, _, _) = try History.recover(disk)
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 2, current: 2))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 2, current: 2))
 
         let (current, accepted) = (History.versionFolder + "/currentEpoch", History.versionFolder + "/acceptedEpoch")
         var other = disk
         other.put(text("1"), at: current)
         other.put(text("1"), at: accepted)
         (store, _, _) = try History.recover(other)
-        #expect(storageError { _ = try store.loadEpochs() }?.code == .epochs)
+        #expect(storageError { _ = try store.readEpochs() }?.code == .epochs)
         // It had promised the epoch and had synced its first transactions: what is missing is that it adopted them.
         other.put(text("2\n"), at: accepted)
         (store, _, _) = try History.recover(other)
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 2, current: 1))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 2, current: 1))
         // A write that failed may have left a file without a number.
         other.put(text(""), at: current + ".tmp")
         (store, _, _) = try History.recover(other)
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 2, current: 1))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 2, current: 1))
         other.put(text("2"), at: current + ".tmp")
         (store, _, _) = try History.recover(other)
-        #expect(try store.loadEpochs() == StoredEpochs(accepted: 2, current: 2))
+        #expect(try store.readEpochs() == StoredEpochs(accepted: 2, current: 2))
         #expect(store.disk.contents(of: current) == text("2"))
         other.put(text("3"), at: current)
         (store, _, _) = try History.recover(other)
-        #expect(storageError { _ = try store.loadEpochs() }?.message.contains("below the current one") == true)
+        #expect(storageError { _ = try store.readEpochs() }?.message.contains("below the current one") == true)
         for damaged in ["", "x", "-1", "99999999999999999999"] {
             other.put(text(damaged), at: current)
             (store, _, _) = try History.recover(other)
-            let error = try #require(storageError { _ = try store.loadEpochs() })
+            let error = try #require(storageError { _ = try store.readEpochs() })
             #expect(error.code == .epochs && error.file == current)
         }
     }

@@ -1,6 +1,7 @@
 import ConclaveCore
-import ConclaveTree
 import Testing
+
+@testable import ConclaveTree
 
 /// Quota nodes, usage kept in place, hard limits.
 @Suite struct QuotaTests {
@@ -157,5 +158,12 @@ import Testing
         #expect(!tree.quotaViolation(adding: 1, nodes: 1, at: "/a/b/x"))
         tree.apply(21, Make.create("/a/b/d", [1]))
         #expect(tree.text(usage) == "count=0,bytes=0")
+    }
+}
+
+extension DataTree {
+    /// The registered path whose quota counts for a path: the deepest one that is the path or above it.
+    fileprivate func quotaPath(above path: NodePath) -> NodePath? {
+        quotas.isEmpty ? nil : quotas.deepest(above: path.utf8.span).map { NodePath(utf8: $0) }
     }
 }

@@ -17,7 +17,7 @@ extension Store {
     private var stagePath: String { directory.snapshotPath(FileName.healing) }
     private var consentPath: String { PathText.join(directory.root, FileName.acceptLoss) }
 
-    /// Takes the place of ``recover(into:)`` and ``loadEpochs()``. After damage the target is as it was.
+    /// Takes the place of ``recover(into:)``, and reads the epochs. After damage the target is as it was.
     ///
     /// - Throws: what is no damage: a disk that fails, files in the wrong place.
     package mutating func recover(member server: Int64, into target: inout some RecoveryTarget) throws(StorageError)

@@ -9,11 +9,6 @@ extension DataTree {
     private static let limitsName = Array("/zookeeper_limits".utf8)
     private static let usageName = Array("/zookeeper_stats".utf8)
 
-    /// The registered path whose quota counts for a path: the deepest one that is the path or above it.
-    package func quotaPath(above path: NodePath) -> NodePath? {
-        quotas.isEmpty ? nil : quotas.deepest(above: path.utf8.span).map { NodePath(utf8: $0) }
-    }
-
     /// Whether a hard limit would be exceeded.
     ///
     /// - Parameters:

@@ -2,9 +2,10 @@ import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
-import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
+
+@testable import ConclaveStorage
 
 /// A server's store and a backup of it, each on a simulated disk.
 struct BackupWorld {
@@ -24,7 +25,7 @@ struct BackupWorld {
         store = Store(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data", options: options)
         var loader = TreeLoader(options: TreeOptions())
         _ = try store.recover(into: &loader)
-        if epoch > 0 { _ = try store.loadEpochs() }
+        if epoch > 0 { _ = try store.readEpochs() }
         (tree, self.epoch) = (loader.tree, epoch)
         var folder = BackupFolder("/backup", disk: SimulatedDisk())
         _ = try folder.prepare()

@@ -1,0 +1,49 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+import Testing
+
+@testable import ConclaveReplica
+@testable import ConclaveStorage
+
+/// ``Healing`` alone, with a hole of two entries and ten bytes.
+struct LogRepairTests {
+    let zxids = [Zxid(rawValue: 2), Zxid(rawValue: 3)]
+    var healing = Healing(lastResort: "touch consent")
+
+    init() {
+        let hole = LogHole(file: Zxid(rawValue: 1), bytes: 20..<30, zxids: zxids)
+        healing.become(.damaged(StorageError(.corrupt, "bad checksum"), holes: [hole]))
+        healing.begin(EnsembleOptions(myID: 1), now: .start)
+    }
+
+    private mutating func receive(_ zxid: Int64, bytes: Int) -> Healing.Duty? {
+        healing.received([.init(zxid: Zxid(rawValue: zxid), bytes: [UInt8](repeating: 0, count: bytes))], now: .start)
+        return healing.tick(now: .start)
+    }
+
+    @Test("Only missing entries that fit the hole are taken; the last one starts the repair")
+    mutating func entries() {
+        #expect(receive(4, bytes: 5) == nil)
+        #expect(receive(2, bytes: 11) == nil)
+        if case .ask([zxids[1]]) = receive(2, bytes: 6) {} else { Issue.record("the other entry is not asked for") }
+        #expect(receive(2, bytes: 4) == nil)
+        #expect(receive(3, bytes: 5) == nil)
+        if case .repair = receive(3, bytes: 4) {} else { Issue.record("the hole is not filled") }
+    }
+
+    @Test("Unanswered questions back off, and the operator is told the last resort every minute")
+    mutating func backoff() {
+        var (questions, alerts) = ([Int64](), [Int64]())
+        for _ in 0..<30 {
+            let now = healing.nextDeadline
+            switch healing.tick(now: now) {
+            case .ask(zxids): questions.append(now.milliseconds(since: .start))
+            case .alert(let text) where text.hasSuffix("touch consent"): alerts.append(now.milliseconds(since: .start))
+            default: Issue.record("nothing is due at the deadline")
+            }
+        }
+        #expect(questions.prefix(8) == [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 48_000])
+        #expect(Set(zip(alerts.dropFirst(), alerts).map { $0 - $1 }) == [60_000])
+    }
+}

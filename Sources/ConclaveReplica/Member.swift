@@ -254,7 +254,7 @@ struct Member: Sendable {
 
     mutating func met(_ id: HistoryID, of other: ServerID) {
         if let event = lineage.met(id, of: other, isInTheWay: isHindered(by: other), now: now) {
-            actions.append(.note(event))
+            actions.append(.log(event))
         }
     }
 

@@ -261,7 +261,7 @@ package struct ReplicaMachine: Sendable {
             let roundTrip = member.elector.roundTripMilliseconds
             role.asLeader { $0.hub.machine.voterIsLooking(server, roundTripMilliseconds: roundTrip, now: now) }
         case .leaderLooking(let isLate): role.asLearner { $0.machine.leaderIsLooking(isLate: isLate) }
-        case .note(let event): member.actions.append(.note(event))
+        case .log(let event): member.actions.append(.log(event))
         }
     }
 
@@ -486,7 +486,7 @@ package struct ReplicaMachine: Sendable {
             member.candidacy.ended(now: now)
         }
         if member.tickHealing() { return role = .settling }
-        if let alert = member.lineage.alert(now: now) { member.actions.append(.note(alert)) }
+        if let alert = member.lineage.alert(now: now) { member.actions.append(.log(alert)) }
     }
 
     /// Clients must find out where they are served from now on.

@@ -43,12 +43,12 @@ package enum ReplicaAction: Sendable {
     case announced(EnsembleConfiguration)
     /// The role has changed, for whoever watches the server.
     case roleChanged(ServingRole)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }
 
 extension [ReplicaAction] {
     mutating func log(_ level: EventLevel, _ message: String, _ kind: ServerEvent.Kind = .other) {
-        append(.note(ServerEvent(level, message, kind)))
+        append(.log(ServerEvent(level, message, kind)))
     }
 }
 
@@ -62,7 +62,7 @@ package enum ServerAction: Sendable, Equatable {
     case command(String, ConnectionID)
     /// A token for the Kerberos library; answer with ``ConnectionEvent/judged(_:)``.
     case judgeKerberos([UInt8], ConnectionID)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }
 
 /// Why the server ends a connection.

@@ -85,7 +85,7 @@ struct MachineHarness {
             case .resumeReading(let id): paused.remove(id)
             case .command(let word, let id): commands.append((word, id))
             case .judgeKerberos(let token, _): kerberosTokens.append(token)
-            case .note(let event): notes.append(event)
+            case .log(let event): notes.append(event)
             }
         }
         for id in output.flushable {

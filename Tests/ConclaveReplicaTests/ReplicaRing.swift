@@ -274,7 +274,7 @@ struct ReplicaRing {
         switch action {
         case .link(let action): perform(action, of: id)
         case .roleChanged(let role): if roles[Self.index(id)].last != role { roles[Self.index(id)].append(role) }
-        case .note(let event): notes[id, default: []].append(event.message)
+        case .log(let event): notes[id, default: []].append(event.message)
         case .adopt, .announced: break
         }
     }

@@ -119,5 +119,5 @@ private final class Heard: PeerNetworkDelegate, Sendable {
         }
     }
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort) {}
-    func peerNote(_ level: EventLevel, _ message: String) {}
+    func peerLogged(_ level: EventLevel, _ message: String) {}
 }

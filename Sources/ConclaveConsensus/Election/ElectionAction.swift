@@ -26,5 +26,5 @@ package enum ElectionAction: Equatable, Sendable {
     case heardEverybody
     /// A server has another history. Nothing that it says counts.
     case otherHistory(HistoryID, of: ServerID)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }

@@ -16,5 +16,5 @@ package enum ElectionLinkAction: Equatable, Sendable {
     case pulse(from: ServerID)
     /// Whether a server can be talked to; told when it changes, and when a first try failed.
     case reachable(ServerID, Bool)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }

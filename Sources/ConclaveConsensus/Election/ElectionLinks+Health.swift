@@ -34,7 +34,7 @@ extension ElectionLinks {
         if let reply { actions.append(.send(link, reply.frame)) }
         if !differences.isEmpty {
             let text = "server \(server) has other settings: " + differences.joined(separator: "; ")
-            actions.append(.note(ServerEvent(.warning, text)))
+            actions.append(.log(ServerEvent(.warning, text)))
         }
         actions.append(.pulse(from: server))
     }
@@ -69,12 +69,12 @@ extension ElectionLinks {
         guard isDialled(server), complaints.occurred(server, reason, graceMilliseconds: graceMilliseconds, now: now)
         else { return }
         let places = addresses(of: peers[index]).map { "\($0)" }.joined(separator: ", ")
-        actions.append(.note(ServerEvent(.warning, "cannot reach server \(server) at \(places): \(reason)")))
+        actions.append(.log(ServerEvent(.warning, "cannot reach server \(server) at \(places): \(reason)")))
     }
 
     private mutating func endComplaints(of index: Int) {
         guard complaints.ended(peers[index].id) else { return }
-        actions.append(.note(ServerEvent(.info, "server \(peers[index].id) is reachable again")))
+        actions.append(.log(ServerEvent(.info, "server \(peers[index].id) is reachable again")))
     }
 
     private static let silence = "it is connected, but does not answer"

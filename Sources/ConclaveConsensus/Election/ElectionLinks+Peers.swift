@@ -112,7 +112,7 @@ extension ElectionLinks {
 
     private mutating func refuse(_ link: LinkID, _ reason: String, now: Instant) {
         // Whoever is refused comes again.
-        if complaints.occurred(options.myID, reason, now: now) { actions.append(.note(ServerEvent(.warning, reason))) }
+        if complaints.occurred(options.myID, reason, now: now) { actions.append(.log(ServerEvent(.warning, reason))) }
         actions.append(.close(link))
     }
 

@@ -60,7 +60,7 @@ extension ElectionMachine {
             !notification.configuration.isEmpty, isVoter(server) || configuration.member(server) != nil
         else { return false }
         guard let text = String(validating: notification.configuration, as: UTF8.self) else {
-            actions.append(.note(ServerEvent(.warning, "server \(server) sent a configuration that is not valid text")))
+            actions.append(.log(ServerEvent(.warning, "server \(server) sent a configuration that is not valid text")))
             return false
         }
         do {
@@ -72,7 +72,7 @@ extension ElectionMachine {
             return !isSame
         } catch {
             actions.append(
-                .note(ServerEvent(.warning, "server \(server) sent a configuration that cannot be read: \(error)")))
+                .log(ServerEvent(.warning, "server \(server) sent a configuration that cannot be read: \(error)")))
             return false
         }
     }

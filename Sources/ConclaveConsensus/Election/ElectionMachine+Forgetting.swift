@@ -82,7 +82,7 @@ extension ElectionMachine {
         let isComing = peers.allSatisfy { $0.isReachable == true }
         if !isComing, !exchange(&hearsay.hasToldOfWaiting, with: true) {
             let text = "waits for the server that has a history up to \(hearsay.furthest.zxid)"
-            actions.append(.note(ServerEvent(.warning, text)))
+            actions.append(.log(ServerEvent(.warning, text)))
         }
         return false
     }
@@ -112,7 +112,7 @@ extension ElectionMachine {
         if isKnownUnreachable(unheard), !exchange(&hearsay.hasToldOfWaiting, with: true) {
             let text =
                 "follows server \(leader) when server \(unheard) is back, or in \(end.milliseconds(since: now)) ms"
-            actions.append(.note(ServerEvent(.info, text)))
+            actions.append(.log(ServerEvent(.info, text)))
         }
         return false
     }

@@ -25,7 +25,7 @@ package struct Elector: Sendable {
         case repair(RepairMessage, from: ServerID)
         /// See ``ElectionLinkAction/pulse(from:)``.
         case pulse(from: ServerID)
-        case note(ServerEvent)
+        case log(ServerEvent)
     }
 
     package private(set) var machine: ElectionMachine
@@ -181,7 +181,7 @@ package struct Elector: Sendable {
             machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
             actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)
-        case .note(let event): actions.append(.note(event))
+        case .log(let event): actions.append(.log(event))
         }
     }
 
@@ -200,7 +200,7 @@ package struct Elector: Sendable {
         case .otherHistory(let id, let server): actions.append(.otherHistory(id, of: server))
         case .lookingSeen(let server): actions.append(.lookingSeen(server))
         case .leaderLooking(let isLate): actions.append(.leaderLooking(isLate: isLate))
-        case .note(let event): actions.append(.note(event))
+        case .log(let event): actions.append(.log(event))
         }
     }
 }

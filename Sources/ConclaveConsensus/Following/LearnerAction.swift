@@ -99,5 +99,5 @@ package enum LearnerAction: Equatable, Sendable {
     /// end of the own history in the next election.
     /// - Parameter memoryIsStale: the tree holds what the disk does not; it must be read from disk again.
     case lookAgain(reason: String, memoryIsStale: Bool)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }

@@ -23,20 +23,20 @@ extension LearnerMachine {
             guard zxid >= lastZxid, lastZxid >= .zero else {
                 return end("server \(leader) sent a DIFF to \(zxid), which does not continue from \(lastZxid)")
             }
-            note(.info, "server \(leader) sends what is missing from \(lastZxid) to \(zxid)")
+            log(.info, "server \(leader) sends what is missing from \(lastZxid) to \(zxid)")
             phase = .synchronising(through: zxid)
         case .truncate:
             guard zxid <= lastZxid else {
                 return end("server \(leader) sent a TRUNC to \(zxid), which is beyond \(lastZxid)")
             }
-            note(
+            log(
                 .warning,
                 "server \(leader) never had what follows \(zxid); truncating the log, which ends at \(lastZxid)")
             phase = .truncating(to: zxid)
             actions.append(.truncate(to: zxid))
         default:
             let purpose = lastZxid < .zero ? "" : " to replace the history up to \(lastZxid)"
-            note(.info, "server \(leader) sends a snapshot at \(zxid)" + purpose)
+            log(.info, "server \(leader) sends a snapshot at \(zxid)" + purpose)
             memoryIsStale = true
             digestsAreVague = true
             actions.append(.beginSnapshot)
@@ -91,7 +91,7 @@ extension LearnerMachine {
     /// since a leader of two would otherwise have to give up and everything would begin anew.
     package mutating func truncationFailed(now: Instant) {
         guard case .truncating(let zxid) = phase else { return }
-        note(.warning, "the log cannot be truncated after \(zxid); server \(leader) is asked for a snapshot")
+        log(.warning, "the log cannot be truncated after \(zxid); server \(leader) is asked for a snapshot")
         phase = .ended
         actions.append(.startOver(wantsSnapshotIn: epoch))
     }
@@ -184,7 +184,7 @@ extension LearnerMachine {
         case .acknowledged: break
         case .serving where claim != nil: return
         // The reference takes no notice either.
-        case .serving: return note(.warning, "server \(leader) sent UPTODATE again")
+        case .serving: return log(.warning, "server \(leader) sent UPTODATE again")
         default: return end("server \(leader) sent UPTODATE before this server acknowledged NEWLEADER")
         }
         if let reason = membership.adoptAnnounced(into: &actions) { return end(reason) }

@@ -168,7 +168,7 @@ package struct LearnerMachine: Sendable {
         QuorumPacket.encode(kind, zxid: zxid, data: data, into: &output)
     }
 
-    mutating func note(_ level: EventLevel, _ message: String) { actions.append(.note(ServerEvent(level, message))) }
+    mutating func log(_ level: EventLevel, _ message: String) { actions.append(.log(ServerEvent(level, message))) }
 
     mutating func end(_ reason: String) {
         guard phase != .ended else { return }

@@ -45,7 +45,7 @@ package enum LeaderAction: Equatable, Sendable {
     case starved
     /// This server leads no longer, and the machine does nothing any more: close all connections and look again.
     case stepDown(reason: String)
-    case note(ServerEvent)
+    case log(ServerEvent)
 }
 
 /// Why a leader ends a learner's connection.

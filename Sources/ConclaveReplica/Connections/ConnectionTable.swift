@@ -451,7 +451,7 @@ struct ConnectionTable: Sendable {
     mutating func request(_ action: ServerAction) { actions.append(action) }
 
     mutating func log(_ level: EventLevel, _ message: String, _ kind: ServerEvent.Kind = .other) {
-        actions.append(.note(ServerEvent(level, message, kind)))
+        actions.append(.log(ServerEvent(level, message, kind)))
     }
 
     mutating func takeOutput(into output: inout ReplicaOutput) {

@@ -134,7 +134,7 @@ struct Leading: Sendable {
         case .standAside:
             member.candidacy.standAside(roundTripMilliseconds: member.elector.roundTripMilliseconds, now: member.now)
         case .starved: member.elector.starved(now: member.now)
-        case .send, .sendLater, .close, .needSnapshot, .needHistory, .touched, .note, .stepDown:
+        case .send, .sendLater, .close, .needSnapshot, .needHistory, .touched, .log, .stepDown:
             hub.perform(action, &member)
         }
     }

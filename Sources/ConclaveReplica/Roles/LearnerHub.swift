@@ -52,7 +52,7 @@ struct LearnerHub: Sendable {
             member.storage.readHistory(
                 .init(link: link, after: after, through: through, isFirst: isFirst, treeBytes: bytes))
         case .touched(_, let touches): member.server.touched(touches, at: member.moment)
-        case .note(let event): member.actions.append(.note(event))
+        case .log(let event): member.actions.append(.log(event))
         case .saveAcceptedEpoch, .saveCurrentEpoch, .saveClaim, .adopt, .activate, .commit, .forwarded, .revalidate,
             .synchronised, .standAside, .starved, .stepDown:
             break

@@ -237,7 +237,7 @@ struct Learning: Sendable {
         case .saveClaim(let claim):
             member.updateLineage { $0.claim = claim }
             relay?.machine.announce(claim)
-        case .keep(let parting): member.actions.append(.note(member.lineage.keep(parting)))
+        case .keep(let parting): member.actions.append(.log(member.lineage.keep(parting)))
         case .nameHistory: member.updateLineage { $0.rename() }
         case .otherHistory(let id): member.met(id, of: machine.leader)
         case .truncate(let zxid): member.storage.add(.reload(cuttingTo: zxid))
@@ -275,7 +275,7 @@ struct Learning: Sendable {
         case .lookAgain(let reason, let memoryIsStale):
             if memoryIsStale { member.log.mustReload = true }
             return "follows no longer: " + reason
-        case .note(let event): member.actions.append(.note(event))
+        case .log(let event): member.actions.append(.log(event))
         }
         return nil
     }

@@ -105,7 +105,7 @@ extension ServerDriver {
             let refusal = Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
             if let refusal { send(refusal) } else { monitor.answer(word: word, then: send) }
         case .judgeKerberos(let token, let id): judge(token, of: id)
-        case .note(let event): log.record(event)
+        case .log(let event): log.record(event)
         }
     }
 

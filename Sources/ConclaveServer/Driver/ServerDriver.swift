@@ -253,7 +253,7 @@ final class ServerDriver {
         case .roleChanged(let role):
             note(.debug, "role: \(role)", role.hasQuorum ? .serving : .other)
             onRole?(role)
-        case .note(let event):
+        case .log(let event):
             monitor.heard(event)
             log.record(event)
         }

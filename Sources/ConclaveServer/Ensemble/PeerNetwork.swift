@@ -11,7 +11,7 @@ import ConclaveWire
 protocol PeerNetworkDelegate: AnyObject {
     func peerEvent(_ event: ReplicaEvent)
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort)
-    func peerNote(_ level: EventLevel, _ message: String)
+    func peerLogged(_ level: EventLevel, _ message: String)
     func peerRefused(_ refusal: AccessRefusal)
     /// - Parameter identities: its address, and what it has proven.
     func peerAdmitted(_ identities: [Identity], at port: AccessPort)
@@ -135,7 +135,7 @@ final class PeerNetwork {
             link.connection.sendLater(bytes, by: loop.now.advanced(byMilliseconds: Self.gatheringMilliseconds))
         case .close(let id, let reason):
             guard let link = links[id] else { return }
-            if link.port != .election { delegate?.peerNote(.debug, "closing \(id): \(reason)") }
+            if link.port != .election { delegate?.peerLogged(.debug, "closing \(id): \(reason)") }
             // On the election port the greeting counts although the connection is given up, but only after the login.
             if link.port == .election, case .loggingIn(let login, _) = link.stage, login.hasBegun {
                 link.stage = .loggingIn(login, closesThen: true)
@@ -192,7 +192,7 @@ final class PeerNetwork {
 
     private func refused(_ count: Int, _ errno: Errno) {
         guard let count = refusals.happened(count, now: loop.now) else { return }
-        delegate?.peerNote(.warning, "refused \(count) connections of servers: \(errno)")
+        delegate?.peerLogged(.warning, "refused \(count) connections of servers: \(errno)")
     }
 
     private func accept(_ socket: Socket, _ peer: SocketAddress?, _ port: PeerPort) {
@@ -232,7 +232,7 @@ final class PeerNetwork {
             link.connection = try Connection(
                 loop: loop, socket: socket, peerAddress: peer, delegate: link, options: options, tls: tls)
         } catch {
-            delegate?.peerNote(.warning, "cannot talk to \(peer.map { "\($0)" } ?? "a server"): \(error)")
+            delegate?.peerLogged(.warning, "cannot talk to \(peer.map { "\($0)" } ?? "a server"): \(error)")
             return nil
         }
         links[id] = link
@@ -279,6 +279,6 @@ final class PeerNetwork {
         guard !isClosed, complaints.occurred("\(what) \(peer?.host ?? "")", reason, now: loop.now),
             notes.allows(now: loop.now)
         else { return }
-        delegate?.peerNote(.warning, "\(what) at \(peer?.description ?? "an unknown address"): \(reason)")
+        delegate?.peerLogged(.warning, "\(what) at \(peer?.description ?? "an unknown address"): \(reason)")
     }
 }

@@ -14,7 +14,7 @@ extension ServerDriver: PeerNetworkDelegate {
         replica.received(bytes, on: link, port, at: exactMoment)
     }
 
-    func peerNote(_ level: EventLevel, _ message: String) { note(level, message) }
+    func peerLogged(_ level: EventLevel, _ message: String) { note(level, message) }
 
     func peerRefused(_ refusal: AccessRefusal) { refused(refusal) }
 

@@ -149,7 +149,7 @@ final class OperatedEnsemble {
     private func perform(_ action: ReplicaAction, of server: OperatedServer) {
         switch action {
         case .link(let action): perform(action, of: server)
-        case .note(let event):
+        case .log(let event):
             server.said.append(event)
             note("S\(server.id) \(event.level): \(event.message)")
         case .adopt, .announced, .roleChanged: break

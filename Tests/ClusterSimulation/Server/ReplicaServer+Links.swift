@@ -146,7 +146,7 @@ extension ReplicaServer {
                     world.send(Array("rw".utf8), on: link)
                     replica?.handle(.answered(""), on: connection, at: Self.moment(world, planted))
                 case .pauseReading, .resumeReading, .judgeKerberos: break
-                case .note(let event): observe(event, &world)
+                case .log(let event): observe(event, &world)
                 }
             }
         }

@@ -246,7 +246,7 @@ package struct ReplicaServer: SimulatedServer {
         case .adopt(let configuration): adopt(configuration, &world)
         case .announced(let configuration): announce(configuration)
         case .roleChanged(let role): changed(role, &world)
-        case .note(let event):
+        case .log(let event):
             world.note("\(event.level): \(event.message)")
             if triesLimits, event.message.contains("sent a malformed packet") { world.fail(Self.fits, event.message) }
         }

@@ -16,7 +16,7 @@ struct ElectionLinkHealthTests: LinksConversation {
     }
 
     private mutating func takeNotes() -> [String] {
-        links.takeActions().compactMap { if case .note(let event) = $0 { event.message } else { nil } }
+        links.takeActions().compactMap { if case .log(let event) = $0 { event.message } else { nil } }
     }
 
     private mutating func connectToSecond() {
@@ -43,7 +43,7 @@ struct ElectionLinkHealthTests: LinksConversation {
             links.tick(now: now)
             for action in links.takeActions() {
                 if action == .reachable(server(2), true) { reachable += 1 }
-                if case .note(let event) = action { notes.append(event.message) }
+                if case .log(let event) = action { notes.append(event.message) }
             }
         }
         #expect(dials < 310 && reachable == 2)

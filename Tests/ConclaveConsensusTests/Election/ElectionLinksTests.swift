@@ -58,7 +58,7 @@ struct ElectionLinksTests: LinksConversation {
             // The tenth comes after 3.3 s.
             let note = ServerEvent(.warning, "cannot reach server 2 at h2:3882: refused")
             #expect(
-                links.takeActions() == (round == 0 ? [.reachable(server(2), false)] : round == 9 ? [.note(note)] : []))
+                links.takeActions() == (round == 0 ? [.reachable(server(2), false)] : round == 9 ? [.log(note)] : []))
             waits.append(links.nextDeadline.milliseconds(since: now))
             now = links.nextDeadline
             links.tick(now: now)

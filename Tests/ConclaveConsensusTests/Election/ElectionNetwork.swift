@@ -133,7 +133,7 @@ struct ElectionNetwork {
                 case .link(.send(let link, let bytes)): send(bytes, on: link)
                 case .link(.close(let link, _)): close(link)
                 case .decided(let leader, _): decided.append((id, leader.rawValue))
-                case .link, .adopt, .lookingSeen, .leaderLooking, .note: break
+                case .link, .adopt, .lookingSeen, .leaderLooking, .log: break
                 }
             }
         }

@@ -98,7 +98,7 @@ struct ElectionTable {
                 case .foundHistory, .heardEverybody, .otherHistory: Issue.record("all servers are whole")
                 case .send(let message, let to): underWay.append((id, to.rawValue, message))
                 case .decided(let leader, let state): decisions.append((id, leader.rawValue, state))
-                case .connectAll, .adopt, .lookingSeen, .leaderLooking, .note: break
+                case .connectAll, .adopt, .lookingSeen, .leaderLooking, .log: break
                 }
             }
         }

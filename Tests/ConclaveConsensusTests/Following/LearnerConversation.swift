@@ -49,7 +49,7 @@ struct LearnerConversation {
 
     mutating func actions() -> [LearnerAction] {
         machine.takeActions().filter { action in
-            if case .note = action { false } else { true }
+            if case .log = action { false } else { true }
         }
     }
 
@@ -103,7 +103,7 @@ struct LearnerConversation {
         case .designated(let server): ["designated \(server)"]
         case .startOver(let epoch): ["ask for a snapshot in epoch \(epoch)"]
         case .lookAgain(_, let isStale): [isStale ? "look again, stale" : "look again"]
-        case .note: []
+        case .log: []
         }
     }
 

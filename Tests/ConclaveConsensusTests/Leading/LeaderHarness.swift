@@ -166,7 +166,7 @@ struct LeaderHarness {
                     outbox[link, default: QuorumPacketDecoder()].append(bytes.span)
                 case .send(let link, let bytes):
                     outbox[link, default: QuorumPacketDecoder()].append(bytes.span)
-                case .note(let event): notes.append(event)
+                case .log(let event): notes.append(event)
                 case .saveAcceptedEpoch:
                     performed.append(action)
                     if savesAtOnce { machine.savedAcceptedEpoch(now: now) }

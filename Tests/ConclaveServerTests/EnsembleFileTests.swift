@@ -91,7 +91,7 @@ struct EnsembleFileTests {
         try write(naming + list, "zoo.cfg")
         try write(list, "zoo.cfg.dynamic")
         try write("1", "myid")
-        #expect(message()?.hasPrefix("zoo.cfg:6: server.1=localhost:1:2: belongs into the file") == true)
+        #expect(message()?.hasPrefix("zoo.cfg:6: server.1=localhost:1:2: belongs in the file") == true)
         try write(naming, "zoo.cfg")
         for (line, text) in [
             ("tickTime=1", "only server., group. and weight."), ("version=1", "stands in the name"),

@@ -222,7 +222,7 @@ extension ConfigurationParser {
     private mutating func applyServerList() throws(ZooKeeperError) {
         if let dynamicFile {
             if let misplaced = list.servers.first?.entry ?? list.hierarchy {
-                throw reader.bad(misplaced, "belongs into the file that dynamicConfigFile names (\(dynamicFile.path))")
+                throw reader.bad(misplaced, "belongs in the file that dynamicConfigFile names (\(dynamicFile.path))")
             }
             guard dynamicList != nil else {
                 throw reader.bad(dynamicFile.entry, "names another file, which is read only together with this one")

@@ -39,7 +39,7 @@ enum RecipeWrites {
         guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
             let history = root[ConfigurationChild.history], let folder = history.path,
             let newest = history.youngest(1).first.flatMap({ VersionName(String(bytes: $0.name)) }),
-            newest.version <= stat.version
+            newest.version <= stat.version, !isSequentialLog(history, below: root)
         else { return .setData(path: path, data: data, version: version) }
         let old = version == -1 ? stat.version : version
         // The publishers' own limit is in their programs. The next of them trims the history to it.
@@ -48,6 +48,16 @@ enum RecipeWrites {
         writes += surplus.map { .delete(path: $0, version: -1) }
         writes.append(create(folder.appending(VersionName(old &+ 1).text.utf8), data, like: root))
         return .multi(writes)
+    }
+
+    /// Whether the children are some program's sequential nodes. An entry among them would block their next number for ever.
+    ///
+    /// A history is numbered like them only if it has begun together with its value, or is a copy of such a one.
+    private static func isSequentialLog(_ history: RecipeNode, below root: RecipeNode) -> Bool {
+        guard let stat = history.stat, let newest = history.youngest(1).first, let name = SequentialName(newest.name),
+            name.number < Int(SequentialName.nextNumber(below: stat))
+        else { return false }
+        return stat.czxid != root.stat?.czxid && (newest.preview.isEmpty || newest.preview != root.preview)
     }
 
     static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {

@@ -80,6 +80,19 @@ import Testing
         }
     }
 
+    @Test("An edit adds nothing to a program's own sequential nodes in a child named history")
+    func foreignHistory() async throws {
+        try await run { admin, client in
+            try await client.create("/a", [])
+            try await client.create("/a/history", [])
+            try await client.create("/a/history/", [1], mode: .persistentSequential)
+            try await client.setData(at: "/a", to: [2])
+            #expect(try post(["set?path=/a&version=1"], admin) == [200])
+            try await client.create("/a/history/", [3], mode: .persistentSequential)
+            #expect(try await client.data(at: "/a/history/0000000001").bytes == [3])
+        }
+    }
+
     @Test("Only a holder is revoked, as it was shown, by somebody who may write its node")
     func revoking() async throws {
         try await run { admin, client in

@@ -82,8 +82,15 @@ enum RecipeWrites {
             dead.oldest(min(limit, HTTPLimits.retriedLetters.value), from: first.index).prefix { letter in
                 guard let stat = letter.stat, ItemRank(letter.name) != nil else { return false }
                 room -= Int(stat.dataLength)
-                return room >= 0 && claims?.lists(letter.name) != true
+                return room >= 0 && claims?.lists(letter.name) != true && item(in: letter) != nil
             })
+    }
+
+    /// Without Curator's envelope; `nil` unless that has exactly one item.
+    private static func item(in letter: RecipeNode) -> [UInt8]? {
+        let data = letter.data(limitBytes: HTTPLimits.data.value)
+        guard ItemLayout(of: letter.name) == .curator, let items = CuratorEnvelope.open(data) else { return data }
+        return items.count == 1 ? items.first : nil
     }
 
     static func retrying(
@@ -105,7 +112,7 @@ enum RecipeWrites {
         }
         return .multi(
             letters.flatMap { letter -> [ClientRequest] in
-                let (version, data) = (letter.stat?.version ?? 0, letter.data(limitBytes: HTTPLimits.data.value))
+                let (version, data) = (letter.stat?.version ?? 0, item(in: letter) ?? [])
                 let move: [ClientRequest] = [
                     .delete(path: folder.appending(letter.name), version: version),
                     create(path.appending(prefix.utf8), layout.data(for: data), like: letter, isSequential: true),

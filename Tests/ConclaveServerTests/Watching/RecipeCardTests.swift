@@ -93,6 +93,16 @@ import Testing
         }
     }
 
+    @Test("A dead letter in Curator's layout goes back without its envelope")
+    func retryingEnvelopes() async throws {
+        try await run { admin, client in
+            for path in ["/q", "/q-dead"] { try await client.create(path, []) }
+            try await client.create("/q-dead/queue-0000000000", [0, 1, 0, 1, 1, 0, 0, 0, 1, 97, 2])
+            #expect(try post(["retry?form=fifo&path=/q-dead/queue-0000000000&version=0"], admin) == [200])
+            #expect(try await client.data(at: "/q/qn-0000000000").bytes == [97])
+        }
+    }
+
     @Test("Only a holder is revoked, as it was shown, by somebody who may write its node")
     func revoking() async throws {
         try await run { admin, client in

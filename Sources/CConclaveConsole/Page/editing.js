@@ -56,9 +56,9 @@ function dataEditor(original) {
   return {parts: [label, make('p.bar.verdict', verdict, indent)], read};
 }
 
-function editNodeData({path, version}, content) {
+function editNodeData({path, version, czxid}, content) {
   const editor = dataEditor(content);
-  dialog(['Edit ', text(path)], 'Save', editor.parts, () => ask('set', {path, version}, editor.read()));
+  dialog(['Edit ', text(path)], 'Save', editor.parts, () => ask('set', {path, version, czxid}, editor.read()));
 }
 
 function createChildNode({path}) {
@@ -68,13 +68,13 @@ function createChildNode({path}) {
     value => ask('create', {path: below(path, value('child'))}, editor.read()));
 }
 
-function editNodeACL({path, acl, aclVersion}) {
+function editNodeACL({path, acl, aclVersion, czxid}) {
   const lines = acl.map(entry => `${entry.scheme}:${entry.id}:${entry.permissions}`).join('\n');
   dialog(['ACL of ', text(path)], 'Save', [
     field('One entry a line, as SCHEME:ID:RIGHTS', 'entries', {value: lines, rows: 6, required: true}, 'textarea'),
     remark('The rights are c (create), d (delete), r (read), w (write) and a (admin). ', code('auth::cdrwa'),
       ' gives you all of them. Without the right a you cannot change the ACL back.'),
-  ], value => ask('acl', {path, version: aclVersion, entries: value('entries').trim()}, ''));
+  ], value => ask('acl', {path, version: aclVersion, czxid, entries: value('entries').trim()}, ''));
 }
 
 // Parents first. Throws if the subtree cannot be deleted whole.
@@ -104,10 +104,10 @@ async function deleteSubtree(top) {
       ' A client may go on as if it held what its node stands for.'),
   ], async () => {
     const form = $('dialog form');
-    for (const {path, version} of nodes.toReversed()) {
+    for (const {path, version, czxid} of nodes.toReversed()) {
       // Cancel takes the form away.
       if (!form.isConnected) throw new Error('Cancelled.');
-      await ask('delete', {path, version}, '').catch(error => {
+      await ask('delete', {path, version, czxid}, '').catch(error => {
         throw total === 1 ? error : new Error(`${visible(path)}: ${error.message} Deleted: ${total - nodes.length} of ${total}.`);
       });
       nodes.pop();

@@ -6,7 +6,7 @@ async function readRevision(path) {
   const node = await ask('node', {path});
   const bytes = bytesOf(node);
   const isCut = bytes.length < node.size;
-  return {version: node.version, bytes, isCut, content: decode(bytes, isCut)};
+  return {version: node.version, czxid: node.czxid, bytes, isCut, content: decode(bytes, isCut)};
 }
 
 function isStructuredJSON(content) {
@@ -78,7 +78,7 @@ const recipeDialogs = {
   },
 
   async edit({values: {path}}) {
-    const {version, content, isCut} = await readRevision(path);
+    const {version, czxid, content, isCut} = await readRevision(path);
     if (isCut || content == null || /[^\P{Cc}\n\t]/u.test(content)) {
       throw new Error('This value is too long, or has bytes that a text field would change. Use conclave config set.');
     }
@@ -91,7 +91,7 @@ const recipeDialogs = {
         warned = value('data');
         throw new Error('The value in force is JSON, and this is not. Publish again if you mean it.');
       }
-      return ask('set', {path, version}, value('data'));
+      return ask('set', {path, version, czxid}, value('data'));
     });
   },
 

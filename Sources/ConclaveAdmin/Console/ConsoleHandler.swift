@@ -148,6 +148,7 @@ struct ConsoleHandler {
             }
         } else {
             guard let version = try request.number("version") else { throw HTTPError(400, "version is missing") }
+            try requireSameNode(at: path, request, caller)
             if operation == "acl" {
                 return perform(.setACL(path: path, acl: try acl(in: request), version: version), caller, connection)
             }
@@ -158,6 +159,14 @@ struct ConsoleHandler {
             }
         }
         connection.readBody(limitBytes: HTTPLimits.data.value) { [self] in perform(make($0), caller, connection) }
+    }
+
+    /// Versions begin again in a node that was deleted and created anew. The argument `czxid` tells the two apart.
+    private func requireSameNode(at path: NodePath, _ request: HTTPRequest, _ caller: AdminCaller) throws(HTTPError) {
+        guard let shown = request.text(of: "czxid") else { return }
+        let view = access.view(for: caller)
+        guard let node = view.tree.find(path) else { return }
+        guard view.stat(of: node)?.czxid.description == shown else { throw Self.outcome(.badVersion) }
     }
 
     /// The argument `entries` has a line `SCHEME:ID:RIGHTS` for each. The leader checks schemes and ids.

@@ -103,6 +103,21 @@ import Testing
         }
     }
 
+    @Test("A node that has taken the place of the one shown is neither changed nor deleted")
+    func replacedNode() async throws {
+        try await run { admin, client in
+            try await client.create("/a", [])
+            let created = try await client.data(at: "/a").stat.czxid
+            let routes = ["set?version=0", "acl?version=0&entries=world:anyone:r", "delete?version=1"]
+            let stale: [String] = routes.map { "\($0)&path=/a&czxid=0x0" }
+            let fresh: [String] = routes.map { "\($0)&path=/a&czxid=\(created.description)" }
+            for (old, new) in zip(stale, fresh) {
+                let statuses = try post([old, new], admin)
+                #expect(statuses == [409, 200])
+            }
+        }
+    }
+
     @Test("Only a holder is revoked, as it was shown, by somebody who may write its node")
     func revoking() async throws {
         try await run { admin, client in

@@ -229,7 +229,9 @@ package enum LockTool: ToolCommand {
     /// Who is in the way, for the message.
     static func notAcquired(_ path: String, _ what: String, _ contenders: Contenders) async -> ToolFailure {
         let queue = await Patience.value(within: .seconds(1)) { try? await contenders.list(limit: 1) } ?? nil
-        let name = queue?.first.map { $0.identity.isEmpty ? "session \($0.session)" : $0.identity }
+        let name = queue?.first.map {
+            $0.identity.isEmpty || $0.isAskedToGiveUp ? "session \($0.session)" : $0.identity
+        }
         let by = queue == nil ? "; no server answers" : name.map { ", held by \($0)" } ?? ""
         return ToolFailure(
             "the \(what) at \(path) was not acquired\(by)", status: ExitCode.notAcquired, isBusy: true)

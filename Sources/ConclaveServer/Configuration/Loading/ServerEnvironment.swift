@@ -105,6 +105,7 @@ struct ServerEnvironment: Sendable {
             if ["ZOO_LOG_DIR", "ZOO_LOG4J_PROP"].contains(name) {
                 return "\(name) has no effect: the log goes to the standard error output"
             }
+            if name == "ZOO_SERVER_ID" { return "unknown variable \(name) has no effect; did you mean ZOO_MY_ID?" }
             let rest = String(name.dropFirst(start.count))
             let near =
                 start == "ZOO_"

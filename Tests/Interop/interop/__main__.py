@@ -24,7 +24,7 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
            "metric_causes", "alerts", "recipe_views", "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
-ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search", "recipes-million")
+ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
@@ -109,9 +109,9 @@ def main():
     results = []
     try:
         if options.jobs > 1:
-            for check in [check for check in checks if check.name.split("-")[0] in ALONE]:
+            for check in [check for check in checks if check.name.startswith(ALONE)]:
                 results.append(perform(check, options.verbose))
-            together([check for check in checks if check.name.split("-")[0] not in ALONE], options, results)
+            together([check for check in checks if not check.name.startswith(ALONE)], options, results)
         else:
             for check in checks:
                 results.append(perform(check, options.verbose))

@@ -126,5 +126,7 @@ def check_million():
 
 CHECKS = [
     ("search-changing", "the console lists each child once while others come and go, and obeys ACLs", check_changing),
+]
+LONG_CHECKS = [
     ("search-million", "a search among a million children takes a second and delays no write by 10 ms", check_million),
 ]

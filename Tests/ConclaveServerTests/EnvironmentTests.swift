@@ -130,6 +130,20 @@ final class EnvironmentTests {
         #expect(warnings.isEmpty)
     }
 
+    @Test("A volume with a list serves neither standalone nor under a file with other voters")
+    func unusedList() throws {
+        try pod("zk-0").storeID()
+        let three = try EnsembleConfiguration(text: Self.servers(1...3)).with(version: 7)
+        try ConfigurationFiles(inDataDirectory: folder.path).activate(three, clients: .kept)
+        let start = "dataDir=\(folder.path)\ninitLimit=5\nsyncLimit=2\nstandaloneEnabled=false\n"
+        let alone = try pod("zk-0", ["ZOO_SERVERS": ""])
+        let fewer = try load([:], file: start + Self.servers(1...1))
+        #expect(throws: ZooKeeperError.self) { try alone.checkStoredList() }
+        #expect(throws: ZooKeeperError.self) { try fewer.checkStoredList() }
+        try load([:], file: start + Self.servers(1...3)).checkStoredList()
+        try pod("zk-0").checkStoredList()
+    }
+
     @Test("A reload names what needs a restart for as long as it differs, but not what a reconfiguration has written")
     func reload() {
         func loaded(_ values: [String: String]) -> LoadedConfiguration {

@@ -22,6 +22,7 @@ struct ServerRun: Sendable {
     }
 
     func start(_ loaded: LoadedConfiguration) async throws -> ZooKeeperServer {
+        try loaded.checkStoredList()
         try loaded.storeID()
         var configuration = loaded.configuration
         configuration.onEvent = { event in

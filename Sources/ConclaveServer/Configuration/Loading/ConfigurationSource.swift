@@ -150,7 +150,7 @@ package struct ConfigurationSource: Sendable {
         configuration.ensemble?.pending = try list(in: files.next).flatMap { $0.version > stored.version ? $0 : nil }
     }
 
-    private static func list(in path: String) throws(ZooKeeperError) -> EnsembleConfiguration? {
+    static func list(in path: String) throws(ZooKeeperError) -> EnsembleConfiguration? {
         guard let bytes = try ServerConfiguration.read(path) else { return nil }
         var file = DynamicFile(file: path)
         try file.take(ServerConfiguration.properties(of: path, bytes), versionIsAllowed: true)

@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
 
@@ -11,6 +12,25 @@ package struct LoadedConfiguration: Sendable {
 
     package init(_ configuration: ServerConfiguration, values: [String: String] = [:], newID: ServerID? = nil) {
         (self.configuration, self.values, self.newID) = (configuration, values, newID)
+    }
+
+    /// A member that passed over the list in its data directory could serve beside the others, and give out the same locks.
+    /// Blocks.
+    package func checkStoredList() throws(ZooKeeperError) {
+        let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
+        // The start says what is wrong with a folder that cannot be read.
+        guard configuration.ensemble?.files != files, let stored = try? ConfigurationSource.list(in: files.main) else {
+            return
+        }
+        if let own = configuration.ensemble?.configuration {
+            if own.version >= stored.version || own.voters == stored.voters { return }
+        } else if stored.members.count == 1 {
+            return
+        }
+        let voters = stored.voters.map { "\($0)" }.joined(separator: ", ")
+        let text = "this is the data of an ensemble with the voters \(voters), and the configuration says otherwise"
+        throw ZooKeeperError(
+            .badConfiguration, message: "\(files.main): \(text); list them, or remove this file to leave that ensemble")
     }
 
     /// Writes `myid` if the id has come from the environment, so that a volume tells whose it is. Blocks.

@@ -101,6 +101,12 @@ final class EnvironmentTests {
             ])
     }
 
+    @Test("A list in the form of Bitnami's image does not make a standalone server")
+    func foreignList() {
+        let message = refusal { try load(["ZOO_SERVERS": "zk1:2888:3888,zk2:2888:3888,zk3:2888:3888"]) }
+        #expect(message.hasPrefix("ZOO_SERVERS names no server"))
+    }
+
     @Test("The id is the ordinal plus one, and must agree with the list and the volume")
     func ordinal() throws {
         #expect(refusal { try pod("zk") }.contains("does not end in a number"))

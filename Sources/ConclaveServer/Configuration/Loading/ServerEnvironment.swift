@@ -87,6 +87,13 @@ struct ServerEnvironment: Sendable {
                 Assignment(origin: name, key: $0.key, value: $0.value)
             }
         }
+        // With the default list in its place, each replica would serve standalone.
+        if variables["ZOO_SERVERS"] != nil,
+            !all.contains(where: { $0.key.hasPrefix("server.") || $0.key == "dynamicConfigFile" })
+        {
+            let form = "write server.1=HOST:2888:3888;2181 and so on, separated by blanks"
+            throw ZooKeeperError(.badConfiguration, message: "ZOO_SERVERS names no server: \(form)")
+        }
         return all
     }
 

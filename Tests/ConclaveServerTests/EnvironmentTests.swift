@@ -122,6 +122,9 @@ final class EnvironmentTests {
 
     @Test("The list on the volume counts, and a server that is not in it adds only itself")
     func storedList() throws {
+        func pod(_ host: String) throws -> LoadedConfiguration {
+            try self.pod(host, ["CONCLAVE_CFG_RECONFIG_ENABLED": "true"])
+        }
         let files = try #require(try pod("zk-0").configuration.ensemble?.files)
         let one = try EnsembleConfiguration(text: "server.1=zk-0.zk:2888:3888;9").with(version: 7)
         let five = try EnsembleConfiguration(text: Self.servers(1...5)).with(version: 8)
@@ -148,6 +151,14 @@ final class EnvironmentTests {
         #expect(throws: ZooKeeperError.self) { try fewer.checkStoredList() }
         try load([:], file: start + Self.servers(1...3)).checkStoredList()
         try pod("zk-0").checkStoredList()
+        let grown = refusal { try pod("zk-0", ["ZOO_SERVERS": Self.servers(1...5)]) }
+        #expect(grown.contains("with the voters 1, 2, 3,"))
+    }
+
+    @Test("A password with a blank is refused without being shown")
+    func splitPassword() {
+        let message = refusal { try load(["ZOO_CFG_EXTRA": "ssl.keyStore.password=my SECRET"]) }
+        #expect(message.contains("word 2") && !message.contains("SECRET"))
     }
 
     @Test("A reload names what needs a restart for as long as it differs, but not what a reconfiguration has written")

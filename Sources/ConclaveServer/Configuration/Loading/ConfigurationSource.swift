@@ -138,6 +138,10 @@ package struct ConfigurationSource: Sendable {
         let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
         configuration.ensemble?.files = files
         guard let stored = try list(in: files.main), let me = configuration.ensemble?.me else { return }
+        // Without reconfiguration, new servers never learn the stored list: the two lists could each have a majority.
+        guard configuration.ensemble?.reconfigEnabled == true || stored.voters == declared.voters else {
+            throw LoadedConfiguration.conflict(with: stored, in: files)
+        }
         for member in declared.members where stored.member(member.id) != member {
             warnings.append("server.\(member.id) is not so in \(files.main), which counts; reconfig changes that list")
         }

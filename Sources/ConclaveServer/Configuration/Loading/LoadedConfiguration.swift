@@ -27,9 +27,13 @@ package struct LoadedConfiguration: Sendable {
         } else if stored.members.count == 1 {
             return
         }
+        throw Self.conflict(with: stored, in: files)
+    }
+
+    static func conflict(with stored: EnsembleConfiguration, in files: ConfigurationFiles) -> ZooKeeperError {
         let voters = stored.voters.map { "\($0)" }.joined(separator: ", ")
         let text = "this is the data of an ensemble with the voters \(voters), and the configuration says otherwise"
-        throw ZooKeeperError(
+        return ZooKeeperError(
             .badConfiguration, message: "\(files.main): \(text); list them, or remove this file to leave that ensemble")
     }
 

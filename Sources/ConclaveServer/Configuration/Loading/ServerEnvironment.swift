@@ -82,7 +82,14 @@ struct ServerEnvironment: Sendable {
             }
         }
         for name in Self.imageLists {
-            let text = variables[name, default: ""].split(whereSeparator: \.isWhitespace).joined(separator: "\n")
+            let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)
+            // Such a word may be the rest of a password, so it must not be reported as an unknown key.
+            if name == "ZOO_CFG_EXTRA", let index = words.firstIndex(where: { !$0.contains("=") }) {
+                let advice = "a value with blanks needs a variable \(Self.prefix)KEY"
+                throw ZooKeeperError(
+                    .badConfiguration, message: "\(name): word \(index + 1) is not KEY=VALUE; \(advice)")
+            }
+            let text = words.joined(separator: "\n")
             all += try ServerConfiguration.properties(of: name, Array(text.utf8)).entries.map {
                 Assignment(origin: name, key: $0.key, value: $0.value)
             }

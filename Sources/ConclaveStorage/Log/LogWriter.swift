@@ -26,8 +26,9 @@ struct LogWriter<D: Disk> {
 
     /// Above this it costs more to write everything twice than a sync gains.
     private static var smallBatchBytes: Int { 32 << 10 }
-    /// The system keeps what is written in one call as one piece, and looks through all of it at every sync.
-    private static var pageBytes: Int64 { 4_096 }
+    /// The system keeps what is written in one call as one piece, and looks through all of it at every sync. But each piece costs
+    /// an allocation in the kernel, and more than its bytes.
+    private var pieceBytes: Int64 { max(1, zeroedBytes / 8 / 4_096) * 4_096 }
 
     init(_ directory: DataDirectory, _ options: StorageOptions) {
         self.directory = directory
@@ -96,10 +97,10 @@ struct LogWriter<D: Disk> {
         guard zeroedBytes > 0, open.position >= open.zeroed, open.position < open.reserved else { return }
         // A disk that is nearly full may have reserved nothing.
         let end = min(open.position + zeroedBytes, try volume.size(of: open.file))
-        let zeros = [UInt8](repeating: 0, count: Int(Self.pageBytes))
+        let zeros = [UInt8](repeating: 0, count: Int(pieceBytes))
         open.zeroed = open.position
         while open.zeroed < end {
-            let count = min(end - open.zeroed, Self.pageBytes - open.zeroed % Self.pageBytes)
+            let count = min(end - open.zeroed, pieceBytes - open.zeroed % pieceBytes)
             try volume.write(open.file, zeros.span.extracting(first: Int(count)), at: open.zeroed)
             open.zeroed += count
         }

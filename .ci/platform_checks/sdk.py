@@ -105,6 +105,7 @@ class SDK:
             source.write_text(text, encoding="utf-8")
             self.build(name, *settings, "-experimental-skip-all-function-bodies", "-suppress-warnings", str(source))
         self.build(self.system.c_library, "-parse-as-library", str(STAND_INS / "CLibrary.swift"))
+        self.build("Dispatch", "-parse-as-library", str(STAND_INS / "Dispatch.swift"))
         foundation = "Foundation" if self.system.c_library == "Darwin" else "FoundationEssentials"
         self.build(foundation, "-parse-as-library", str(STAND_INS / "Foundation.swift"))
         stamp.touch()

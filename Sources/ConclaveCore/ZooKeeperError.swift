@@ -165,7 +165,9 @@ extension ZooKeeperError.Code: CustomStringConvertible {
         .dataInconsistency: ("DataInconsistency", "the server found its data inconsistent"),
         .connectionLoss: ("ConnectionLoss", "the connection was lost; the outcome is unknown"),
         .marshallingError: ("MarshallingError", "a message could not be encoded or decoded"),
-        .unimplemented: ("Unimplemented", "the server does not know this operation"),
+        .unimplemented: (
+            "Unimplemented", "the server does not support this operation; a TTL needs extendedTypesEnabled"
+        ),
         .operationTimeout: ("OperationTimeout", "no answer in time; the outcome is unknown"),
         .badArguments: ("BadArguments", "the arguments are not valid"),
         .newConfigurationNoQuorum: ("NewConfigNoQuorum", "the new configuration would have no quorum"),

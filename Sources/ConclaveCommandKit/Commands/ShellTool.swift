@@ -24,6 +24,9 @@ package enum ShellTool: ToolCommand {
               conclave shell ls -R /
               conclave shell --server db1:2181,db2:2181/shop get -s /config/limits
 
+            As in zkCli.sh, a node that is created without an ACL is open to everybody, also with --auth digest:… . \
+            Name an ACL, or set --default-acl.
+
             'conclave shell help' lists the commands.
             """,
         form: .optionsFirst, options: ConnectionOptions.all + [readOnly, stopOnError], arguments: 0...Int.max,

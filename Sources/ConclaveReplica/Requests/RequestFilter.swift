@@ -69,7 +69,7 @@ struct RequestFilter: Sendable {
         _ request: Request, _ size: SizeRefusal, _ connections: inout ConnectionTable,
         _ authenticator: inout Authenticator
     ) {
-        logOversize(size, "\(request.operation.shortName) request", of: connections[request.slot].peer, &connections)
+        logOversize(size, "request", of: connections[request.slot].peer, &connections)
         switch request.operation {
         case .auth, .sasl: authenticator.refuse(request, "its credential is too long", &connections)
         // Java's client does not look at the answer, and would go without its watches.

@@ -11,19 +11,14 @@ import ConclaveTransport
 extension ServerDriver {
     func accept(_ socket: Socket, _ peer: SocketAddress?, isSecure: Bool) {
         let address = peer?.javaHost ?? "local"
-        let count = connectionsPerAddress[address, default: 0]
-        let perAddress = configuration.maximumConnectionsPerAddress
-        let total = configuration.maximumConnections
-        guard perAddress == 0 || count < perAddress, total == 0 || connections.count + handshakes.count < total else {
+        let open = connections.count + handshakes.count
+        let allowed = (configuration.maximumConnectionsPerAddress, configuration.maximumConnections)
+        if case .refused(let line) = limits.accept(from: address, open: open, allowed, now: loop.now) {
             socket.close()
             replica.handle(.connectionsRejected(1), at: moment)
-            guard let refused = refusals.happened(now: loop.now) else { return }
-            return note(
-                .warning,
-                "refused \(refused) connections, the last from \(address), which has \(count) of \(connections.count) in all",
-                .clientsRefused)
+            if let line { note(.warning, line, .clientsRefused) }
+            return
         }
-        connectionsPerAddress[address] = count + 1
         guard isSecure || configuration.security.unifiesClientPort else {
             return serve(socket, peer, address, tls: nil)
         }
@@ -44,7 +39,7 @@ extension ServerDriver {
                 loop: loop, socket: socket, peerAddress: peer, delegate: link, options: options, tls: tls)
         } catch {
             note(.warning, "cannot serve \(address): \(error)")
-            forget(address)
+            limits.closed(from: address)
             return replica.handle(.closed, on: id, at: moment)
         }
         connections[id] = link
@@ -52,12 +47,6 @@ extension ServerDriver {
         replica.handle(.secured(subject: subject), on: id, at: moment)
         let (name, how) = (subject ?? "no certificate", tls.isResumed ? "resumed" : "new")
         note(.debug, "\(address) (\(name)) speaks \(tls.agreement), \(how)")
-    }
-
-    /// A connection from that address counts no longer.
-    func forget(_ address: String) {
-        guard let count = connectionsPerAddress[address] else { return }
-        connectionsPerAddress[address] = count > 1 ? count - 1 : nil
     }
 
     func received(_ bytes: Span<UInt8>, on id: ConnectionID) {
@@ -73,7 +62,7 @@ extension ServerDriver {
 
     func closed(_ link: ClientLink) {
         connections[link.id] = nil
-        forget(link.address)
+        limits.closed(from: link.address)
         replica.handle(.closed, on: link.id, at: moment)
         comeBack()
     }
@@ -95,7 +84,7 @@ extension ServerDriver {
         switch action {
         case .close(let id, let reason):
             guard let link = connections[id] else { return }
-            note(.debug, "closing \(link.address): \(reason)")
+            note(limits.level(ofClosingFor: reason, now: loop.now), "closing \(link.address): \(reason)")
             replica.flush(id) { bytes, _ in link.connection.send(bytes.span) }
             link.connection.finish()
         case .pauseReading(let id): connections[id]?.connection.pauseReading()
@@ -112,11 +101,11 @@ extension ServerDriver {
     /// Clients were turned away for want of descriptors.
     func refused(_ count: Int, _ errno: Errno) {
         replica.handle(.connectionsRejected(count), at: moment)
-        guard let count = refusals.happened(count, now: loop.now) else { return }
+        guard let refused = limits.refused(count, now: loop.now) else { return }
         let limit = ProcessStatistics.descriptorLimits()?.soft ?? 0
         note(
             .warning,
-            "refused \(count) connections: \(errno); of \(limit) file descriptors the last are kept for storage and servers",
+            "\(refused): \(errno); of \(limit) file descriptors the last are kept for storage and servers",
             .clientsRefused)
     }
 }

@@ -30,9 +30,7 @@ final class ServerDriver {
     /// When storage was given the snapshot that it writes.
     private var snapshotStart = Instant.start
     private var timer: (token: TimerToken, deadline: Instant)?
-    var connectionsPerAddress: [String: Int] = [:]
-    /// Clients that found no place.
-    var refusals = LogRateLimiter.rare
+    var limits = ConnectionLimits()
     let security: ServerSecurity
     let audit: AuditLog?
     /// Clients that the machine has not heard of yet.
@@ -235,6 +233,8 @@ final class ServerDriver {
             if output.isEmpty { output = taken }
         }
         for action in taken.actions { perform(action) }
+        // A commit waits for the followers, who have the longer way: their proposals leave before the own disk is woken.
+        if !taken.storage.isEmpty { peers?.flush(taken.actions) }
         for request in taken.storage {
             if case .snapshot(.begin, _) = request { snapshotStart = loop.now }
             worker?.send(request)

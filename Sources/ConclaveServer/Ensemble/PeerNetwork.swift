@@ -146,6 +146,11 @@ final class PeerNetwork {
         }
     }
 
+    /// Sends at once what these actions have left for the end of the turn.
+    func flush(_ actions: [ReplicaAction]) {
+        for case .link(.send(let id, _)) in actions { links[id]?.connection.flush() }
+    }
+
     private func send(_ bytes: [UInt8], on link: PeerLink) {
         if case .loggingIn(var login, let closesThen) = link.stage {
             link.connection.send(login.send(bytes))

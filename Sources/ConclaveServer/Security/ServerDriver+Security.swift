@@ -38,7 +38,7 @@ extension ServerDriver {
     func shakeHands(_ socket: Socket, _ peer: SocketAddress?, _ address: String, allowsPlain: Bool) {
         guard let source = security.clients else { preconditionFailure("a port for TLS was opened without a key") }
         handshakes.accept(socket, source.context, allowsPlain: allowsPlain) { [self] outcome in
-            guard let admitted = admit(outcome, at: .client, from: address) else { return forget(address) }
+            guard let admitted = admit(outcome, at: .client, from: address) else { return limits.closed(from: address) }
             serve(admitted.socket, peer, address, tls: admitted.tls, as: try? admitted.identity?.get())
         }
     }

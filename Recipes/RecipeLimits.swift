@@ -21,7 +21,7 @@ package enum RecipeLimits {
         reason: "Taking a delivery back costs a write for each earlier one, all in one transaction.")
 
     package static let putBatch = Limit(
-        "items put, or ids drawn, in one transaction", 100, .items,
+        "items put, or ids generated, in one transaction", 100, .items,
         beyond: "The others follow in further transactions.",
         reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
 
@@ -88,7 +88,7 @@ package enum RecipeLimits {
         reason: "Each is a node that is watched, and all are made in one transaction.")
 
     package static let lockDelay = Limit(
-        "lock-delay", 3_600, .seconds,
+        "lock delay", 3_600, .seconds,
         beyond: "The call throws BadArguments; a longer one in a node is not honoured.",
         reason: "A mistyped delay would block a lock for days.")
 
@@ -182,7 +182,7 @@ package enum RecipeLimits {
         reason: "Names that are never used again would add up.")
 
     package static let pendingDeletions = Limit(
-        "batches of drawn ids whose nodes wait to be deleted", 256, .items,
+        "batches of generated ids whose nodes wait to be deleted", 256, .items,
         beyond: "The next call waits for a deletion.",
         reason: "Deletions have to keep up with the numbers.")
 

@@ -3,7 +3,7 @@ extension ConfigurationKey {
     static let securitySections: [(title: String, keys: [ConfigurationKey])] = [
         ("TLS for clients", clientTLS + stores(isForQuorum: false)),
         ("TLS between servers", quorumTLS + stores(isForQuorum: true) + dialling),
-        ("SASL", logins + quorumLogins), ("Demands and audit", demands),
+        ("SASL", logins + quorumLogins), ("Enforced authentication and audit log", demands),
     ]
 
     private static let clientTLS: [ConfigurationKey] = [
@@ -44,7 +44,7 @@ extension ConfigurationKey {
     private static let quorumTLS: [ConfigurationKey] = [
         .member(
             "sslQuorum", .file, .flag(\.security.dialsWithTLS), "`false`",
-            "dial other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"),
+            "connect to other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"),
         .member(
             "portUnification", .property, .flag(\.security.unifiesPorts), "`false`",
             "accept servers with and without TLS, while an ensemble changes over"),
@@ -53,13 +53,13 @@ extension ConfigurationKey {
             "read the stores again when they change. Apache's default is `false`"),
         .property(
             "ssl.quorum.clientHostnameVerification", .optionalText(\.security.quorumKeys.clientHostVerification),
-            "`true`", "the certificate of a server that dials must be for a host of its line `server.N`"),
+            "`true`", "the certificate of a connecting server must be for a host of its line `server.N`"),
     ]
 
     private static let dialling: [ConfigurationKey] = [
         .file(
             "conclave.ssl.quorum.clientKeyStore.location", .optionalText(\.security.quorumKeys.clientKeyStore.location),
-            "the key store", "another key and certificate for dialling servers"),
+            "the key store", "another key and certificate for connections to other servers"),
         .property(
             "conclave.ssl.quorum.clientKeyStore.password", .optionalText(\.security.quorumKeys.clientKeyStore.password),
             "none", "its password"),
@@ -144,7 +144,9 @@ extension ConfigurationKey {
         .property(
             "authProvider.", .special(.security(.provider)), "none",
             "Apache's class for `sasl` or `x509` allows that scheme in ACLs, also where nobody logs in by it"),
-        .property("superUser", .special(.security(.superUser)), "none", "the user who may do everything"),
+        .property(
+            "superUser", .special(.security(.superUser)), "none",
+            "the SASL name of the super user, whom no ACL restricts"),
         .property("superUser.", .special(.security(.superUser)), "none", "more such users"),
         .property(
             "SASLAuthenticationProvider.superPassword", .optionalText(\.security.superPassword), "none",

@@ -12,7 +12,8 @@ extension ConfigurationKey {
     /// The keys that do something.
     static let sections: [(title: String, keys: [ConfigurationKey])] =
         [
-            ("Places and ports", places), ("Sessions and time", sessions), ("Storage", storage), ("Limits", limits),
+            ("Directories and ports", places), ("Sessions and time", sessions), ("Storage", storage),
+            ("Limits", limits),
             ("Clients that connect", connecting),
             ("Nodes and access", access),
         ] + ensembleSections + securitySections + httpSections
@@ -163,7 +164,7 @@ extension ConfigurationKey {
             "how much the chance grows when no token is left"),
         .property(
             "connection_throttle_drop_decrease", .share(\.connectionThrottle.dropDecrease), "0.002",
-            "how much it sinks when enough are there"),
+            "how much it falls when enough tokens are there"),
         .property(
             "connection_throttle_decrease_ratio", .share(\.connectionThrottle.decreaseRatio), "0",
             "the share of tokens that may be missing then"),
@@ -204,7 +205,7 @@ extension ConfigurationKey {
             "allow `digest` authentication, with a name and a password"),
         .property(
             "DigestAuthenticationProvider.superDigest", .special(.superDigest), "none",
-            "who may do everything; see [Reconfiguration](Reconfiguration.md) for the form"),
+            "the digest of [the super user](ACLsAndAuditLog.md#the-super-user), whom no ACL restricts"),
         .property(
             "DigestAuthenticationProvider.digestAlg", .special(.digestAlgorithm), "`SHA1`",
             "how a name and a password become an id: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. The same on all servers; "

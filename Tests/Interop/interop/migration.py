@@ -268,8 +268,8 @@ def check_restart():
     if harness.proving:
         raise Skipped("needs the tool")
     settings, ask = commands("By rolling restart")
-    over, wait = commands("Over")
-    back, = commands("Back")
+    over, wait = commands("Switch a server to Conclave")
+    back, = commands("Roll a server back")
     with Site(3, 3, {"snapCount": "2000"}) as site:
         begin(site, lambda id_: {})
         expect_variables(settings, site[1].variables)
@@ -298,8 +298,8 @@ def check_reconfiguration():
     add, = commands("Add a server")
     remove, = commands("Remove a server")
     start_apache, = commands("Return to Apache's servers")
-    stop_apache = commands("Over")[0].splitlines()[0]
-    stop_ours = "".join(line for line in commands("Back")[0].splitlines(True) if not line.startswith("zkServer.sh"))
+    stop_apache = commands("Switch a server to Conclave")[0].splitlines()[0]
+    stop_ours = "".join(line for line in commands("Roll a server back")[0].splitlines(True) if not line.startswith("zkServer.sh"))
     start_ours = next(line for line in add.splitlines() if line.startswith("nohup "))
 
     with Site(3, 9, {"reconfigEnabled": "true"}) as site:

@@ -17,7 +17,7 @@ struct MicroCase: Sendable {
     }
 
     static let all: [MicroCase] =
-        codecCases + treeCases + logCases + consensusCases + serverCases + sessionCases + recipeCases
+        codecCases + treeCases + logCases + consensusCases + serverCases + ensembleCases + sessionCases + recipeCases
 
     /// Calls the body until buffers have their size, then once between the marks.
     /// - Returns: allocations per operation; `nil` where they cannot be counted.

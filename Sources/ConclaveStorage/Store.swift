@@ -68,7 +68,7 @@ package struct Store<D: Disk> {
     }
 
     /// Whether a snapshot should be written; see ``StorageOptions/snapshotEvery``.
-    package var isSnapshotDue: Bool { snapshot == nil && check == nil && schedule.isDue }
+    package var isSnapshotDue: Bool { schedule.isDue && snapshot == nil && check == nil }
 
     /// How many transactions a start would have to replay now.
     package var transactionsSinceSnapshot: Int { schedule.count }
@@ -79,7 +79,7 @@ package struct Store<D: Disk> {
     package mutating func append(_ batch: borrowing LogBatch) throws(StorageError) -> DurableReceipt {
         try begin(in: .open)
         do throws(StorageError) {
-            try check(batch)
+            try batch.check(after: max(lastZxid, .zero), maximumEntryBytes: options.maximumEntryBytes)
             if !batch.isEmpty {
                 if batch.firstZxid.counter == 1 || !batch.joints.isEmpty { try recordJoints(of: batch) }
                 try log.append(batch, &volume)
@@ -95,21 +95,6 @@ package struct Store<D: Disk> {
         let first = EpochJoints.Joint(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
         let joints = (batch.firstZxid.counter == 1 ? [first] : []) + batch.joints
         try record(syncs: options.forceSync) { for joint in joints { $0.joints.add(joint) } }
-    }
-
-    private func check(_ batch: borrowing LogBatch) throws(StorageError) {
-        guard !batch.isEmpty else { return }
-        let last = max(lastZxid, .zero)
-        guard last.isFollowed(by: batch.firstZxid) else {
-            throw StorageError(.misuse, "transaction \(batch.firstZxid) does not follow \(last)")
-        }
-        if let gap = batch.firstGap { throw StorageError(.misuse, "a batch has a gap before transaction \(gap)") }
-        guard batch.longest <= options.maximumEntryBytes else {
-            throw StorageError(
-                .misuse,
-                "a transaction of \(batch.longest) bytes, more than \(options.maximumEntryBytes), could not be read back"
-            )
-        }
     }
 
     /// Ends the log file, so that the next start has nothing to judge. The store can be recovered again.

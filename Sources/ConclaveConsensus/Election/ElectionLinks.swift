@@ -102,10 +102,7 @@ package struct ElectionLinks: Sendable {
     }
 
     /// What to do, in this order; empty afterwards.
-    package mutating func takeActions() -> [ElectionLinkAction] {
-        defer { actions.removeAll(keepingCapacity: true) }
-        return actions
-    }
+    package mutating func takeActions() -> [ElectionLinkAction] { exchange(&actions, with: []) }
 
     /// When ``tick(now:)`` is wanted.
     package var nextDeadline: Instant {

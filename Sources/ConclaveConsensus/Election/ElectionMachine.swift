@@ -110,10 +110,7 @@ package struct ElectionMachine: Sendable {
     }
 
     /// What to do, in this order; empty afterwards.
-    package mutating func takeActions() -> [ElectionAction] {
-        defer { actions.removeAll(keepingCapacity: true) }
-        return actions
-    }
+    package mutating func takeActions() -> [ElectionAction] { exchange(&actions, with: []) }
 
     /// What this server is doing; `nil` before the first ``start(zxid:currentEpoch:lostLeader:standsAside:now:)``.
     package var state: PeerState? {

@@ -45,10 +45,7 @@ package struct Elector: Sendable {
     }
 
     /// What to do, in this order; empty afterwards.
-    package mutating func takeActions() -> [Action] {
-        defer { actions.removeAll(keepingCapacity: true) }
-        return actions
-    }
+    package mutating func takeActions() -> [Action] { exchange(&actions, with: []) }
 
     /// When ``tick(now:)`` is wanted.
     package var nextDeadline: Instant { min(machine.nextDeadline, links.nextDeadline) }

@@ -5,7 +5,7 @@ import ConclaveWire
 extension LearnerMachine {
     /// PROPOSAL: to be logged, and applied once it is committed.
     mutating func receivedProposal(_ packet: QuorumPacket) {
-        guard let proposal = proposal(packet.data, zxid: packet.zxid) else { return }
+        guard let proposal = proposal(packet.payload, zxid: packet.zxid) else { return }
         take(proposal, isAcknowledged: role == .participant)
     }
 
@@ -15,20 +15,20 @@ extension LearnerMachine {
             return end("server \(leader) activated a configuration without naming its leader")
         }
         if packet.kind == .commitAndActivate { return commit(packet.zxid, designatedLeader: activation.leader) }
-        inform(activation.body, zxid: packet.zxid, designatedLeader: activation.leader)
+        inform(activation.body.map(SharedBytes.init), zxid: packet.zxid, designatedLeader: activation.leader)
     }
 
     /// INFORM: a proposal that is committed already.
-    mutating func inform(_ body: [UInt8]?, zxid: Zxid, designatedLeader: ServerID?) {
+    mutating func inform(_ body: SharedBytes?, zxid: Zxid, designatedLeader: ServerID?) {
         guard let proposal = proposal(body, zxid: zxid) else { return }
         take(proposal, isAcknowledged: false)
         guard phase != .ended else { return }
         commit(zxid, designatedLeader: designatedLeader)
     }
 
-    private mutating func proposal(_ body: [UInt8]?, zxid: Zxid) -> Proposal? {
+    private mutating func proposal(_ body: SharedBytes?, zxid: Zxid) -> Proposal? {
         do throws(DecodingError) {
-            let proposal = try Proposal(body: body)
+            let proposal = try Proposal(sharing: body)
             guard proposal.zxid == zxid else {
                 end("server \(leader) sent transaction \(proposal.zxid) in a packet with zxid \(zxid)")
                 return nil

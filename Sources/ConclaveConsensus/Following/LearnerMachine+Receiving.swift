@@ -35,7 +35,7 @@ extension LearnerMachine {
                 let uncommitted = backlog.uncommittedBytes
                 handle(packet, now: now)
                 if packet.kind != .proposal {
-                    step.count(bytes: max(packet.data?.count ?? 0, uncommitted - backlog.uncommittedBytes))
+                    step.count(bytes: max(packet.payload?.count ?? 0, uncommitted - backlog.uncommittedBytes))
                 }
             } catch {
                 return end("server \(leader) sent a malformed packet: \(error)")
@@ -69,7 +69,7 @@ extension LearnerMachine {
         switch packet.kind {
         case .proposal: receivedProposal(packet)
         case .commit: commit(packet.zxid, designatedLeader: nil)
-        case .inform: inform(packet.data, zxid: packet.zxid, designatedLeader: nil)
+        case .inform: inform(packet.payload, zxid: packet.zxid, designatedLeader: nil)
         case .commitAndActivate, .informAndActivate: receivedActivation(packet)
         case .ping: receivedPing(packet.zxid, now: now)
         case .newLeader: receivedNewLeader(packet)
@@ -139,8 +139,7 @@ extension LearnerMachine {
     /// - Parameter identities: who the client is; `nil` before that is known, with createSession.
     package mutating func forward(_ request: ForwardedRequest, identities: [Identity]?) {
         guard phase == .serving else { return }
-        QuorumPacket.encode(
-            .request, zxid: QuorumPacket.noZxid, data: request.data, identities: identities, into: &output)
+        request.encode(identities: identities, into: &output)
     }
 
     /// Asks whether a session that a client came back with is alive, and takes it over; for a ping, only whether it is

@@ -131,6 +131,7 @@ struct ConnectedLearner: Sendable {
     }
 
     mutating func answerSyncs(committed: Zxid, askedThrough: Instant, into actions: inout [LeaderAction]) {
+        guard !syncs.isEmpty else { return }
         while let first = syncs.popFirst(where: { $0.zxid <= committed && $0.asked <= askedThrough }) {
             for _ in 0..<first.count { stream.send(Self.syncAnswer, into: &actions) }
         }

@@ -37,6 +37,7 @@ struct EarlyLinks: Sendable {
 
     /// Nobody finds a leader here.
     mutating func close(_ actions: inout [ReplicaAction]) {
+        guard !links.isEmpty else { return }
         for (link, _) in take() { actions.append(.link(.close(link, "this server does not lead"))) }
     }
 }

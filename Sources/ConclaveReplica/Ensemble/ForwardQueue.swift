@@ -24,25 +24,30 @@ struct ForwardQueue: Sendable {
     /// - Parameter calls: what has come since the last time.
     /// - Returns: what is to be sent now, in order.
     mutating func pass(_ calls: [LeaderCall], now: Instant) -> [LeaderCall] {
-        var passed: [LeaderCall] = []
-        while let first = waiting.first, admits(first, now: now) {
-            _ = waiting.popFirst()
-            count(first, by: -1)
-            passed.append(first)
-        }
+        var passed = waiting.isEmpty ? [] : takeAdmitted(now: now)
         var index = 0
         while waiting.isEmpty, index < calls.count, admits(calls[index], now: now) { index += 1 }
-        if index == calls.count { return passed.isEmpty ? calls : passed + calls }
+        if index == calls.count, passed.isEmpty { return calls }
         passed += calls[..<index]
         for call in calls[index...] {
             if mayOvertake(call) {
                 passed.append(call)
             } else {
-                waiting.append(call)
+                waiting.append(call.detached)
                 count(call, by: 1)
             }
         }
         return passed
+    }
+
+    private mutating func takeAdmitted(now: Instant) -> [LeaderCall] {
+        var admitted: [LeaderCall] = []
+        while let first = waiting.first, admits(first, now: now) {
+            _ = waiting.popFirst()
+            count(first, by: -1)
+            admitted.append(first)
+        }
+        return admitted
     }
 
     /// The leader has sent a transaction. It makes one of every write, in order, refused ones included.

@@ -73,7 +73,7 @@ struct CommitPipeline: Sendable {
     /// The same for one that a learner has forwarded.
     mutating func propose(_ request: ForwardedRequest, _ identities: [Identity]) -> SizeRefusal? {
         defer { prepared(for: .nobody) }
-        let body = ByteReader(request.body)
+        let body = request.body.reader
         return preparer.prepare(request.operation, body, session: request.session, cxid: request.cxid, identities, tree)
             .oversize
     }

@@ -28,6 +28,8 @@ struct Preparer: Sendable {
     private let schemes: [Scheme]
     private var pending: PendingChanges
     private var encoder = ProposalEncoder()
+    /// Kept for its memory.
+    private var sequentialPath = ByteWriter()
     private var closingSessions: Set<SessionID> = []
     /// Of a leader.
     private var ensemble: EnsembleView?
@@ -266,8 +268,10 @@ struct Preparer: Sendable {
         try require(.create, on: parent, identities)
         record.number = parent.stat.childCreates &+ 1
         if write.flags == 2 || write.flags == 3 || write.flags == 6 {
-            let numbered = Self.append(sequence: parent.stat.childCreates, to: path)
-            try insert(record, acl, at: numbered.span, bytes, under: parent, tree)
+            var numbered = exchange(&sequentialPath, with: ByteWriter())
+            defer { if numbered.count <= ProposalEncoder.bufferBytes { sequentialPath = numbered } }
+            Self.write(path, sequence: parent.stat.childCreates, to: &numbered)
+            try insert(record, acl, at: numbered.bytes.span, bytes, under: parent, tree)
         } else {
             try insert(record, acl, at: path, bytes, under: parent, tree)
         }
@@ -399,9 +403,9 @@ struct Preparer: Sendable {
         return create.flags == 4 ? .createContainer : create.operation
     }
 
-    /// The path with `%010d` of a signed 32-bit number after it.
-    private static func append(sequence number: Int32, to path: Span<UInt8>) -> [UInt8] {
-        var writer = ByteWriter(capacity: path.count + 11)
+    /// Replaces the writer's bytes by the path with `%010d` of a signed 32-bit number after it.
+    private static func write(_ path: Span<UInt8>, sequence number: Int32, to writer: inout ByteWriter) {
+        writer.truncate(to: 0)
         writer.writeSpan(path)
         if number < 0 { writer.writeByte(UInt8(ascii: "-")) }
         var place: UInt32 = (-999_999_999..<0).contains(number) ? 100_000_000 : 1_000_000_000
@@ -409,7 +413,6 @@ struct Preparer: Sendable {
             writer.writeByte(UInt8(ascii: "0") + UInt8(number.magnitude / place % 10))
             place /= 10
         }
-        return writer.bytes
     }
 }
 

@@ -6,6 +6,13 @@ package enum LeaderCall: Equatable, Sendable {
     case request(ForwardedRequest, [Identity])
     /// Does the session live, and may it be served here from now on?
     case revalidate(SessionID, timeoutMilliseconds: Int32, isPing: Bool = false)
+
+    /// To be kept: see ``SharedBytes/detached``.
+    var detached: LeaderCall {
+        guard case .request(var request, let identities) = self else { return self }
+        request.body = request.body.detached
+        return .request(request, identities)
+    }
 }
 
 /// What this server has asked its leader, and who waits for each answer.
@@ -44,9 +51,17 @@ struct RequestForwarder: Sendable {
     /// Sessions heard of since the leader was last told, with their timeouts.
     private var touched: [SessionID: Int32] = [:]
     private var calls: [LeaderCall] = []
+    /// Kept for their memory: the calls that were handed out last, and the queue of a session that has no write left.
+    private var takenCalls: [LeaderCall] = []
+    private var spareWrites = RingBuffer<PendingWrite>()
 
-    /// What is to be sent to the leader, in order, since the last call.
-    mutating func takeCalls() -> [LeaderCall] { exchange(&calls, with: []) }
+    /// What is to be sent to the leader, in order, since the last call. Bodies lie in the buffers that they were received into.
+    mutating func takeCalls() -> [LeaderCall] {
+        if !takenCalls.isEmpty { takenCalls.removeAll(keepingCapacity: true) }
+        guard !calls.isEmpty else { return [] }
+        swap(&calls, &takenCalls)
+        return takenCalls
+    }
 
     // MARK: Asking
 
@@ -55,7 +70,7 @@ struct RequestForwarder: Sendable {
     mutating func forward(_ request: Request, _ body: ByteReader, _ identities: [Identity]) -> Bool {
         guard let outline = WriteOutline(request.operation, body) else { return false }
         let write = PendingWrite(request: request, createsWithStat: outline.createsWithStat)
-        writes[request.session, default: RingBuffer()].append(write)
+        writes[request.session, default: exchange(&spareWrites, with: RingBuffer())].append(write)
         send(request, body, identities)
         return true
     }
@@ -67,9 +82,9 @@ struct RequestForwarder: Sendable {
 
     private mutating func send(_ request: Request, _ body: ByteReader, _ identities: [Identity]) {
         count += 1
-        let bytes = request.operation == .closeSession ? [] : Array(body.bytes[body.offset..<body.end])
+        let bytes = request.operation == .closeSession ? SharedBytes([]) : SharedBytes(restOf: body)
         let forwarded = ForwardedRequest(
-            session: request.session, cxid: request.xid, operation: request.operation, body: bytes)
+            session: request.session, cxid: request.xid, operation: request.operation, sharing: bytes)
         calls.append(.request(forwarded, identities))
     }
 
@@ -103,7 +118,7 @@ struct RequestForwarder: Sendable {
             let index = writes.index(forKey: proposal.header.session),
             let write = writes.values[index].popFirst(where: { $0.request.xid == proposal.header.cxid })
         else { return nil }
-        if writes.values[index].isEmpty { writes.remove(at: index) }
+        if writes.values[index].isEmpty { spareWrites = writes.remove(at: index).value }
         count -= 1
         return write
     }
@@ -163,7 +178,7 @@ extension ForwardedRequest {
         ForwardedRequest(session: request.session, cxid: request.cxid, operation: .delete, body: refusal)
     }
 
-    var isRefused: Bool { operation == .delete && body == Self.refusal }
+    var isRefused: Bool { operation == .delete && body == SharedBytes(Self.refusal) }
 
     private static let refusal: [UInt8] = {
         var body = ByteWriter()

@@ -312,7 +312,7 @@ struct SessionTracker: Sendable {
             let reason = DropReason.sessionLimit(options.sessionLimit)
             return connections.log(.warning, "refused a session: \(reason)", .clientsRefused)
         }
-        var reader = ByteReader(request.body)
+        var reader = request.body.reader
         // The learner has negotiated, and may have told its client already: this server's limits do not apply.
         propose(request.session, max((try? reader.readInt32()) ?? 0, 1), at: place, now: connections.now, &pipeline)
     }
@@ -350,6 +350,6 @@ struct SessionTracker: Sendable {
         let session = request.session
         return options.localSessions && UInt8(truncatingIfNeeded: session.rawValue >> 56) != options.serverID
             && !pipeline.preparer.isClosing(session) && !local.endedElsewhere.contains(session)
-            && WriteOutline(request.operation, ByteReader(request.body))?.firstEphemeral == nil
+            && WriteOutline(request.operation, request.body.reader)?.firstEphemeral == nil
     }
 }

@@ -42,6 +42,8 @@ struct StorageScheduler: Sendable {
     private var proposals = RingBuffer<Proposal>()
     private var steps = RingBuffer<(after: Int, step: StorageStep)>()
     private var dispatchedProposals = 0
+    /// The batch that storage is writing. Its memory serves the next, if storage has let go of it when it reports.
+    private var batches: (given: [Proposal], spare: [Proposal]) = ([], [])
     private var isBusy = false
     /// How many steps change the history, and whether the one under way is among them.
     private var changes = 0
@@ -127,10 +129,10 @@ struct StorageScheduler: Sendable {
     /// More than the limit if so many have piled up that a slow disk would never catch up.
     private mutating func takeBatch() -> [Proposal] {
         let count = min(proposalsInFront, max(rules.batchLimit, waitingCount / 8))
-        var batch: [Proposal] = []
-        batch.reserveCapacity(count)
+        var batch = exchange(&batches.spare, with: [])
         while batch.count < count, let proposal = proposals.popFirst() { batch.append(proposal) }
         dispatchedProposals += count
+        batches.given = batch
         return batch
     }
 
@@ -138,6 +140,9 @@ struct StorageScheduler: Sendable {
     mutating func stepDone() {
         if isChanging { changes -= 1 }
         (isChanging, isBusy, writesSince) = (false, false, nil)
+        guard !batches.given.isEmpty else { return }
+        batches.spare = exchange(&batches.given, with: [])
+        batches.spare.removeAll(keepingCapacity: true)
     }
 
     mutating func synced(through zxid: Zxid) { backlog.synced(through: zxid) }

@@ -85,16 +85,17 @@ final class StorageWorker: Sendable {
     {
         var performer = initial
         do throws(StorageError) {
-            while case let batch = requests.receive(), !batch.isEmpty, gate.passDisk() {
-                for request in batch where gate.passDisk() && !isOver.load(ordering: .relaxed) {
+            while case var batch = requests.receive(), !batch.isEmpty, gate.passDisk() {
+                while !batch.isEmpty, gate.passDisk(), !isOver.load(ordering: .relaxed) {
                     let start = SystemClock.now()
-                    var outcome = shortage(request)
-                    if outcome == nil { outcome = try perform(request, &performer) }
+                    let isLast = if case .close = batch[0] { true } else { false }
+                    // The request is gone before its report, so that the machine can use its memory again.
+                    let outcome = try perform(batch.removeFirst(), &performer)
                     if let outcome {
                         report(
                             .done(outcome, microseconds: (SystemClock.now().nanoseconds - start.nanoseconds) / 1_000))
                     }
-                    if case .close = request { return .stopped }
+                    if isLast { return .stopped }
                 }
             }
             performer.store.letGo()
@@ -107,6 +108,7 @@ final class StorageWorker: Sendable {
     private func perform(_ request: StorageRequest, _ performer: inout StoragePerformer<FileDisk>) throws(StorageError)
         -> StorageReport?
     {
+        if let postponed = shortage(request) { return postponed }
         if request.isBackground { return try performer.perform(request) }
         return try roomLock.withLock { _ throws(StorageError) in try performer.perform(request) }
     }

@@ -12,9 +12,9 @@ package struct LogBatch: Sendable {
     /// Where the bytes of the last transaction stand in ``bytes``: what a leader proposes to its followers.
     package private(set) var lastTransaction = 0..<0
     /// The longest transaction in bytes.
-    private(set) var longest = 0
+    private var longest = 0
     /// The first transaction that did not follow the one before; the store refuses such a batch.
-    private(set) var firstGap: Zxid?
+    private var firstGap: Zxid?
     /// Where epochs begin behind the first transaction.
     private(set) var joints: [EpochJoints.Joint] = []
 
@@ -54,6 +54,18 @@ package struct LogBatch: Sendable {
         }
         self = LogBatch()
         writer = kept
+    }
+
+    /// - Throws: `.misuse` unless it goes on from the last transaction of the log without a gap, and could be read back.
+    func check(after last: Zxid, maximumEntryBytes limit: Int) throws(StorageError) {
+        guard !isEmpty else { return }
+        guard last.isFollowed(by: firstZxid) else {
+            throw StorageError(.misuse, "transaction \(firstZxid) does not follow \(last)")
+        }
+        if let firstGap { throw StorageError(.misuse, "a batch has a gap before transaction \(firstGap)") }
+        guard longest <= limit else {
+            throw StorageError(.misuse, "a transaction of \(longest) bytes, more than \(limit), could not be read back")
+        }
     }
 
     private mutating func added(_ zxid: Zxid, from start: Int) {

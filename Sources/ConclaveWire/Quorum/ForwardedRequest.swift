@@ -11,29 +11,36 @@ package struct ForwardedRequest: Equatable, Sendable {
     package var session: SessionID
     package var cxid: Int32
     package var operation: OperationCode
-    package var body: [UInt8]
+    package var body: SharedBytes
+
+    private static let headerBytes = 16
 
     package init(session: SessionID, cxid: Int32, operation: OperationCode, body: [UInt8]) {
+        self.init(session: session, cxid: cxid, operation: operation, sharing: SharedBytes(body))
+    }
+
+    package init(session: SessionID, cxid: Int32, operation: OperationCode, sharing body: SharedBytes) {
         self.session = session
         self.cxid = cxid
         self.operation = operation
         self.body = body
     }
 
-    package init(_ data: [UInt8]?) throws(DecodingError) {
-        guard let data else { throw .null("request") }
-        var reader = ByteReader(data)
+    package init(_ packet: QuorumPacket) throws(DecodingError) {
+        guard var reader = packet.payload?.reader else { throw .null("request") }
         session = SessionID(rawValue: try reader.readInt64())
         cxid = try reader.readInt32()
         operation = OperationCode(rawValue: try reader.readInt32())
-        body = Array(data[reader.offset...])
+        body = SharedBytes(restOf: reader)
     }
 
-    package var data: [UInt8] {
-        var writer = ByteWriter(capacity: 16 + body.count)
+    /// Appends the REQUEST that carries it.
+    package func encode(identities: [Identity]?, into writer: inout ByteWriter) {
+        let (kind, zxid) = (QuorumPacket.Kind.request.rawValue, QuorumPacket.noZxid.rawValue)
+        writer.writeWords((kind.word, zxid.upperWord, zxid.lowerWord, Int32(Self.headerBytes + body.count).word))
         writer.writeWords(
-            (session.rawValue.upperWord, session.rawValue.lowerWord, cxid.word, operation.rawValue.word))
-        writer.writeRaw(body)
-        return writer.bytes
+            (session.rawValue.upperWord, session.rawValue.lowerWord, cxid.word, operation.rawValue.word),
+            then: body.buffer.span.extracting(body.range))
+        QuorumPacket.encode(identities, into: &writer)
     }
 }

@@ -5,7 +5,7 @@ import ConclaveCore
 /// The bytes are made once and shared by the log, the tree, all followers, and whoever catches up later. They are always well-formed.
 package struct Proposal: Equatable, Sendable {
     package let zxid: Zxid
-    /// May hold other transactions too, see ``ProposalEncoder``.
+    /// May hold other transactions too, see ``ProposalEncoder`` and ``QuorumPacketDecoder``.
     package let buffer: [UInt8]
     /// Where this one lies in the buffer.
     package let range: Range<Int>
@@ -22,12 +22,14 @@ package struct Proposal: Equatable, Sendable {
         self.init(transaction.header.zxid, at: 0..<writer.count, of: writer.bytes)
     }
 
+    package init(body: [UInt8]?) throws(DecodingError) { try self.init(sharing: body.map(SharedBytes.init)) }
+
     /// Checks the data of a PROPOSAL or INFORM.
-    package init(body: [UInt8]?) throws(DecodingError) {
+    package init(sharing body: SharedBytes?) throws(DecodingError) {
         guard let body else { throw .null("proposal") }
-        var reader = ByteReader(body)
+        var reader = body.reader
         let (header, operation) = try TransactionCodec.decodeHeader(&reader)
-        self.init(header.zxid, at: body.indices, of: body)
+        self.init(header.zxid, at: body.range, of: body.buffer)
         if changesSession {
             _ = try TransactionCodec.decodeChange(operation, from: &reader)
         } else {

@@ -54,15 +54,21 @@ package struct QuorumPacket: Equatable, Sendable {
     package var kind: Kind
     package var zxid: Zxid
     /// `nil` for null, which is not the same as empty.
-    package var data: [UInt8]?
+    package var payload: SharedBytes?
     /// Who the client of a forwarded request is; `nil` for null.
     package var identities: [Identity]?
 
     package init(_ kind: Kind, zxid: Zxid = QuorumPacket.noZxid, data: [UInt8]? = nil, identities: [Identity]? = nil) {
         self.kind = kind
         self.zxid = zxid
-        self.data = data
+        payload = data.map(SharedBytes.init)
         self.identities = identities
+    }
+
+    /// The payload in a buffer of its own.
+    package var data: [UInt8]? {
+        get { payload?.bytes }
+        set { payload = newValue.map(SharedBytes.init) }
     }
 
     /// Appends the packet.
@@ -72,7 +78,7 @@ package struct QuorumPacket: Equatable, Sendable {
 
     /// The packet as it travels.
     package var bytes: [UInt8] {
-        var writer = ByteWriter(capacity: Self.minimumBytes + (data?.count ?? 0))
+        var writer = ByteWriter(capacity: Self.minimumBytes + (payload?.count ?? 0))
         encode(into: &writer)
         return writer.bytes
     }
@@ -88,10 +94,11 @@ package struct QuorumPacket: Equatable, Sendable {
         }
         writer.writeWords((type, upper, lower))
         writer.writeBuffer(data)
-        if let identities {
-            writer.writeIdentities(identities)
-        } else {
-            writer.writeInt32(-1)
-        }
+        encode(identities, into: &writer)
+    }
+
+    /// What ends every packet.
+    static func encode(_ identities: [Identity]?, into writer: inout ByteWriter) {
+        if let identities { writer.writeIdentities(identities) } else { writer.writeInt32(-1) }
     }
 }

@@ -11,6 +11,9 @@ import ConclaveCore
 /// remembers how many there must be before another walk can get further: many small pieces of one packet cost as little
 /// as one piece. A length costs nothing before its bytes are there.
 ///
+/// A packet's payload lies in the decoder's buffer, and should be gone before the next `append`. Transactions are kept for longer: a
+/// run of them is copied into one buffer, which holds nothing else and which they share.
+///
 /// Between packets the stream may turn into something else, the raw snapshot: ``takeRest()`` gives back what was received
 /// behind the last packet.
 package struct QuorumPacketDecoder: Sendable {
@@ -22,6 +25,13 @@ package struct QuorumPacketDecoder: Sendable {
     private var wanted = QuorumPacket.minimumBytes
     /// How far a walk has come over the identities of the packet at `start`, so that the next one goes on there.
     private var walked: (offset: Int, textsLeft: Int)?
+    /// The copy of a run of transactions that is being handed out, and how far.
+    private var run: (bytes: [UInt8], taken: Int) = ([], 0)
+    /// Those of the last request. A client's requests come in rows.
+    private var known: (bytes: [UInt8], identities: [Identity]) = ([], [])
+
+    /// Longer identities are not remembered.
+    private static let knownBytes = 1_024
 
     /// - Parameter maximumBytes: the longest data.
     package init(maximumBytes: Int = Limits.packet.value) { self.maximumBytes = maximumBytes }
@@ -40,9 +50,13 @@ package struct QuorumPacketDecoder: Sendable {
     /// - Throws: for bytes that no packet begins with; it throws again on every later call.
     package mutating func next() throws(QuorumPacketError) -> QuorumPacket? {
         guard pendingBytes >= wanted, let layout = try layout() else { return nil }
-        let packet = QuorumPacket(
-            layout.kind, zxid: layout.zxid, data: layout.data.map { Array(buffer[$0]) },
-            identities: layout.hasIdentities ? identities(in: layout.identities) : nil)
+        var packet = QuorumPacket(layout.kind, zxid: layout.zxid)
+        if layout.hasIdentities { packet.identities = identities(in: layout.identities) }
+        if let data = layout.data {
+            packet.payload =
+                layout.kind == .proposal || layout.kind == .inform
+                ? transaction(at: data, of: layout) : SharedBytes(restOf: ByteReader(buffer, in: data))
+        }
         start = layout.identities.upperBound
         wanted = QuorumPacket.minimumBytes
         walked = nil
@@ -57,6 +71,7 @@ package struct QuorumPacketDecoder: Sendable {
             start = 0
             wanted = QuorumPacket.minimumBytes
             walked = nil
+            run = ([], 0)
         }
         return start == 0 ? buffer : Array(buffer[start...])
     }
@@ -118,11 +133,40 @@ package struct QuorumPacketDecoder: Sendable {
         return Int32(bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int32.self))
     }
 
+    /// The data of the packet at `start`, out of the copy of its run.
+    private mutating func transaction(at data: Range<Int>, of layout: Layout) -> SharedBytes {
+        guard !layout.hasIdentities else { return SharedBytes(Array(buffer[data])) }
+        if run.bytes.isEmpty {
+            // An array that is made of a slice may be the buffer itself, with all its spare room.
+            var copy = ByteWriter()
+            copy.writeSpan(buffer.span.extracting(start..<endOfRun(layout)))
+            run.bytes = copy.bytes
+        }
+        let (bytes, shift) = (run.bytes, run.taken - start)
+        run.taken += layout.identities.upperBound - start
+        if run.taken == bytes.count { run = ([], 0) }
+        return SharedBytes(restOf: ByteReader(bytes, in: data.lowerBound + shift..<data.upperBound + shift))
+    }
+
+    /// Where the whole packets end that follow the first and are like it: of its kind, with data, without identities.
+    private func endOfRun(_ first: Layout) -> Int {
+        var end = first.identities.upperBound
+        var reader = ByteReader(buffer, in: end..<max(end, min(buffer.count, start + ProposalEncoder.bufferBytes)))
+        // Whatever cannot be read ends the run, and is judged when its turn comes.
+        while (try? reader.readInt32()) == first.kind.rawValue, (try? reader.skip(8)) != nil,
+            (try? reader.readRange()) != nil, (try? reader.readInt32()) == -1
+        {
+            end = reader.offset
+        }
+        return end
+    }
+
     /// The vector that `layout()` has walked over; null texts count as empty.
     ///
     /// Texts that are not UTF-8 are repaired, as in the lists they are compared with: one odd client must not cost a
     /// learner its connection.
-    private func identities(in range: Range<Int>) -> [Identity] {
+    private mutating func identities(in range: Range<Int>) -> [Identity] {
+        if buffer.span.extracting(range).hasSameBytes(as: known.bytes.span) { return known.identities }
         var reader = ByteReader(buffer, in: range.lowerBound + 4..<range.upperBound)
         var identities: [Identity] = []
         // Cannot throw: the lengths were checked.
@@ -132,6 +176,7 @@ package struct QuorumPacketDecoder: Sendable {
                     scheme: String(decoding: buffer[scheme], as: UTF8.self),
                     id: String(decoding: buffer[id], as: UTF8.self)))
         }
+        if range.count <= Self.knownBytes { known = (Array(buffer[range]), identities) }
         return identities
     }
 

@@ -214,3 +214,15 @@ extension LeaderMachine {
     var lastCommitted: Zxid { tracker.lastCommitted }
     var outstandingCount: Int { tracker.outstanding.count }
 }
+
+extension ForwardedRequest {
+    /// The data of its REQUEST, as the protocol describes it.
+    var data: [UInt8] {
+        var writer = ByteWriter()
+        writer.writeInt64(session.rawValue)
+        writer.writeInt32(cxid)
+        writer.writeInt32(operation.rawValue)
+        writer.writeRaw(body.bytes)
+        return writer.bytes
+    }
+}

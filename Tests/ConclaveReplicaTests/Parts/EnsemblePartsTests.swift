@@ -31,6 +31,23 @@ struct EnsemblePartsTests {
         #expect(committed == [2, 3] && log.lastLogged.counter == 2 && log.recent.count == 2)
     }
 
+    @Test("A write that waits for room on the link keeps its own bytes, not the buffer that it was received into")
+    func waitingWrite() {
+        let received = (0..<200).map { UInt8($0) }
+        let session = SessionID(rawValue: 7)
+        let calls = [0..<50, 50..<100].map { range in
+            let body = SharedBytes(restOf: ByteReader(received, in: range))
+            let cxid = Int32(range.upperBound)
+            return LeaderCall.request(.init(session: session, cxid: cxid, operation: .setData, sharing: body), [])
+        }
+        var queue = ForwardQueue(window: SendWindow(leastBytes: 60))
+        #expect(queue.pass(calls, now: .start) == [calls[0]])
+        queue.cameBack(TransactionHeader(session: session, cxid: 50, zxid: .zero, timeMilliseconds: 0), now: .start)
+        let later = queue.pass([], now: .start)
+        #expect(later == [calls[1]])
+        for case .request(let request, _) in later { #expect(request.body.buffer == Array(received[50..<100])) }
+    }
+
     @Test("A server is joining until a configuration in force lists it; a proposed one counts until it is overtaken")
     func membership() throws {
         var membership = Membership(of: 3, try list([1, 2, 3], version: 0), pending: nil, standaloneEnabled: false)

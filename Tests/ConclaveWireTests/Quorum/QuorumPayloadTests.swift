@@ -66,20 +66,23 @@ struct QuorumPayloadTests {
     @Test("Forwarded requests carry session, number, operation and the body as it came")
     func forwardedRequests() throws {
         for packet in try captured("REQUEST") {
-            let request = try ForwardedRequest(packet.data)
-            #expect(request.data == packet.data)
+            let request = try ForwardedRequest(packet)
+            var writer = ByteWriter()
+            request.encode(identities: packet.identities, into: &writer)
+            #expect(writer.bytes == packet.bytes)
             if request.operation == .createSession {
-                #expect(request.body == [0, 0, 0x1F, 0x40])
+                #expect(request.body.bytes == [0, 0, 0x1F, 0x40])
                 #expect(packet.identities == nil)
             }
-            if request.operation == .closeSession { #expect(request.body.isEmpty) }
+            if request.operation == .closeSession { #expect(request.body.count == 0) }
             if request.operation == .create {
                 #expect(packet.identities?.map(\.scheme) == ["digest", "ip"])
             }
         }
-        #expect(throws: DecodingError.null("request")) { try ForwardedRequest(nil) }
+        #expect(throws: DecodingError.null("request")) { try ForwardedRequest(QuorumPacket(.request)) }
         for length in 0..<16 {
-            #expect(throws: DecodingError.cut) { try ForwardedRequest([UInt8](repeating: 0, count: length)) }
+            let packet = QuorumPacket(.request, data: [UInt8](repeating: 0, count: length))
+            #expect(throws: DecodingError.cut) { try ForwardedRequest(packet) }
         }
     }
 

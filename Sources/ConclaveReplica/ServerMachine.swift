@@ -200,6 +200,8 @@ package struct ServerMachine: Sendable {
 
     mutating func dropInFlight(after zxid: Zxid) { pipeline.drop(after: zxid) }
 
+    mutating func lastWriteInFlight(of session: SessionID) -> Zxid? { pipeline.lastWriteInFlight(of: session) }
+
     mutating func setEnsemble(_ view: EnsembleView) { pipeline.setEnsemble(view) }
 
     /// No other server has begun to lead before that moment, or will: syncs that came until then may be answered.
@@ -249,9 +251,7 @@ package struct ServerMachine: Sendable {
     // MARK: Learning
 
     mutating func takeLeaderCalls() -> [LeaderCall] { forwarder.takeCalls() }
-
     mutating func takeTouches() -> [SessionTouch] { forwarder.takeTouches() }
-
     mutating func relay(_ call: LeaderCall, of link: UInt64) { forwarder.relay(call, of: link, &connections) }
 
     mutating func enqueue(_ proposal: Proposal) { pipeline.enqueue(proposal) }

@@ -52,6 +52,15 @@ struct CommitPipeline: Sendable {
         return nil
     }
 
+    /// The last write of a session that is not applied yet.
+    mutating func lastWriteInFlight(of session: SessionID) -> Zxid? {
+        preparer.seal(into: &transactions)
+        let index = (0..<transactions.count).last {
+            transactions[$0].header.session == session && transactions[$0].operation != .createSession
+        }
+        return index.map { transactions[$0].zxid }
+    }
+
     mutating func setTime(_ wall: WallTime) { preparer.wall = wall }
 
     mutating func setEnsemble(_ view: EnsembleView) { preparer.setEnsemble(view) }

@@ -12,9 +12,7 @@ struct Leading: Sendable {
     private(set) var proposalSizes = ProposalSizes()
     /// What waits until the pending configuration is in force.
     private var afterChange: [Proposal] = []
-    /// What there is to say about sessions, to a learner or to an own client. It waits until a quorum has followed this server since
-    /// the question: otherwise another might already lead, and count the time of the session from an earlier moment.
-    private var sessionAnswers = RingBuffer<(asked: Instant, link: LinkID?, answer: RevalidationAnswer)>()
+    private var sessionAnswers = SessionAnswers()
     /// Kept for its memory.
     private var batch: [Proposal] = []
 
@@ -160,8 +158,10 @@ struct Leading: Sendable {
             moved = true
         }
         guard !sessionAnswers.isEmpty, let followed = hub.machine.followedAt else { return moved }
-        while let (_, link, answer) = sessionAnswers.popFirst(where: { $0.asked <= followed }) {
-            if let link {
+        sessionAnswers.committed(through: member.server.tree.lastProcessed) { member.server.tree.sessions[$0] != nil }
+        while let entry = sessionAnswers.next(followedAt: followed) {
+            let answer = entry.answer
+            if let link = entry.link {
                 hub.machine.answer(answer, on: link, now: member.now)
             } else {
                 member.server.revalidated(answer.session, isValid: answer.isValid, at: member.moment)
@@ -177,7 +177,9 @@ struct Leading: Sendable {
         let place = link.map { SessionPlace.learner($0.rawValue) } ?? .here
         let isValid = member.server.revalidate(
             session, by: place, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing, at: member.moment)
-        sessionAnswers.append((member.now, link, RevalidationAnswer(session: session, isValid: isValid)))
+        let answer = RevalidationAnswer(session: session, isValid: isValid)
+        let write = isValid && !isPing && link != nil ? member.server.lastWriteInFlight(of: session) : nil
+        sessionAnswers.append(.init(asked: member.now, link: link, answer: answer), behind: write)
         hub.machine.confirm(now: member.now)
     }
 

@@ -1,0 +1,56 @@
+import ConclaveCore
+import ConclaveWire
+import Testing
+
+@testable import ConclaveReplica
+
+struct ReturningSessionTests {
+    @Test(
+        "A client that counts its requests anew at another learner is not told the outcome of an earlier write",
+        arguments: [ServingRole.follower, .observer])
+    func sameXid(role: ServingRole) throws {
+        var ring = try ReplicaRing(4, apart: false, observers: 1)
+        ring.advance(milliseconds: 3_000)
+        let servers: [ServerID] = [1, 2, 3, 4]
+        let target = try #require(servers.last { ring.role($0) == role })
+        let origin = try #require(servers.first { ring.role($0) == .follower && $0 != target })
+        let (first, created) = try ring.greet(origin, .new())
+        let session = try #require(created)
+        ring.send(.create("/lock", []), xid: 1, on: first, at: origin)
+        #expect(try ring.reply(first)?.error == .ok)
+
+        for id in servers { ring.stopDisk(id) }
+        ring.send(.create("/1", []), xid: 2, on: first, at: origin)
+        let request = ConnectRequest(
+            lastZxidSeen: .zero, timeoutMilliseconds: session.timeoutMilliseconds, session: session.session,
+            password: session.password, readOnly: false)
+        let (second, early) = try ring.greet(target, request)
+        #expect(early == nil)
+        ring.send(.create("/lock", []), xid: 2, on: second, at: target)
+        for id in servers { ring.resumeDisk(id) }
+        ring.advance(milliseconds: 100)
+
+        #expect(try (early ?? ring.welcome(second))?.session == session.session)
+        #expect(try ring.reply(second)?.error == .nodeExists)
+        #expect(ring.shows(1, at: target))
+    }
+
+    @Test("Later answers about a session wait behind a delayed one, others do not, and an ended session is not valid")
+    func order() {
+        var answers = SessionAnswers()
+        let write = Zxid(epoch: 1, counter: 5)
+        for (session, zxid): (Int64, Zxid?) in [(1, write), (1, nil), (2, nil), (3, write)] {
+            let answer = RevalidationAnswer(session: SessionID(rawValue: session), isValid: true)
+            answers.append(.init(asked: .start, link: nil, answer: answer), behind: zxid)
+        }
+        func given(at counter: UInt32) -> [String] {
+            answers.committed(through: Zxid(epoch: 1, counter: counter)) { $0.rawValue != 3 }
+            return AnyIterator { answers.next(followedAt: .start)?.answer }.map {
+                "\($0.session.rawValue) \($0.isValid)"
+            }
+        }
+        #expect(given(at: 4) == ["2 true"])
+        #expect(given(at: 5) == ["1 true", "1 true", "3 false"])
+        #expect(answers.isEmpty)
+    }
+}

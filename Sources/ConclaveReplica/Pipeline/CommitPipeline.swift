@@ -52,12 +52,10 @@ struct CommitPipeline: Sendable {
         return nil
     }
 
-    /// The last write of a session that is not applied yet.
+    /// The last transaction of a session that is not applied yet. That of a local session may be its upgrade.
     mutating func lastWriteInFlight(of session: SessionID) -> Zxid? {
         preparer.seal(into: &transactions)
-        let index = (0..<transactions.count).last {
-            transactions[$0].header.session == session && transactions[$0].operation != .createSession
-        }
+        let index = (0..<transactions.count).last { transactions[$0].header.session == session }
         return index.map { transactions[$0].zxid }
     }
 

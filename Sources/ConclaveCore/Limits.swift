@@ -50,6 +50,12 @@ package enum Limits {
         beyond: "The server closes the connection.",
         reason: "A larger length means a framing error, not a request.")
 
+    package static let writesInFlight = Limit(
+        "writes of a server's clients that wait for their commit", 33_554_432, .bytes,
+        beyond:
+            "A write above 32 KiB waits until the one before it on its connection is answered, and so does what follows it.",
+        reason: "Backpressure for pipelined writes and slow disks. `globalOutstandingLimit` bounds the shorter ones.")
+
     package static let identities = Limit(
         "identities of a connection together", 262_144, .bytes,
         beyond: "The server refuses the credential with AuthFailed and closes the connection.",
@@ -112,8 +118,8 @@ package enum Limits {
         (
             "From a client",
             [
-                request, watchRestoration, passedOver, identities, watchBytesPerConnection, watchBytes, unreadBytes,
-                multiRead, answer, sessions,
+                request, watchRestoration, passedOver, writesInFlight, identities, watchBytesPerConnection, watchBytes,
+                unreadBytes, multiRead, answer, sessions,
             ]
         ), ("Between servers", [transaction, packet]), ("On the disk", [entry]),
     ]

@@ -166,7 +166,7 @@ extension ZooKeeperError.Code: CustomStringConvertible {
         .connectionLoss: ("ConnectionLoss", "the connection was lost; the outcome is unknown"),
         .marshallingError: ("MarshallingError", "a message could not be encoded or decoded"),
         .unimplemented: (
-            "Unimplemented", "the server does not support this operation; a TTL needs extendedTypesEnabled"
+            "Unimplemented", "the server does not support this operation; if it has a TTL, set extendedTypesEnabled"
         ),
         .operationTimeout: ("OperationTimeout", "no answer in time; the outcome is unknown"),
         .badArguments: ("BadArguments", "the arguments are not valid"),

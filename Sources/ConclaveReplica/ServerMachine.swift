@@ -19,6 +19,7 @@ package struct ServerMachine: Sendable {
     private(set) var sessions: SessionTracker
     private(set) var pipeline: CommitPipeline
     private var authenticator: Authenticator
+    private let intake: RequestIntake
     private var filter: RequestFilter
     private var reader: ReadProcessor
     private(set) var forwarder = RequestForwarder()
@@ -38,6 +39,7 @@ package struct ServerMachine: Sendable {
         sessions = SessionTracker(options, wall: moment.wall)
         pipeline = CommitPipeline(tree, options, wall: moment.wall)
         authenticator = Authenticator(options)
+        intake = RequestIntake(options)
         filter = RequestFilter(options)
         reader = ReadProcessor(options)
         served = (.zero, .zero)
@@ -330,22 +332,11 @@ package struct ServerMachine: Sendable {
 
     /// - Returns: whether there was one.
     private mutating func takeRequest(_ slot: Int, _ session: SessionID) -> Bool {
-        guard let (frame, bytes) = connections.nextFrame(slot) else { return false }
-        var body = ByteReader(connections[slot].decoder.buffer, in: frame)
-        guard let header = try? RequestHeader(from: &body) else {
-            connections.close(slot, .badRequest("a frame of \(frame.count) bytes is too short for a header"))
-            return false
-        }
-        let request = Request(
-            slot: slot, connection: connections[slot].id, session: session, xid: header.xid,
-            operation: header.operation, received: now)
-        let cost = request.cost(frameBytes: frame.count)
-        if bytes == frame.count {
-            guard connections.admits(request, frame: frame, cost: cost + request.costOfReply(body, in: pipeline.tree))
-            else { return false }
-        }
-        connections.budget.spend(cost)
-        connections.count(request.operation, slot)
+        let waiting = pipeline.requestBytes + forwarder.requestBytes
+        guard
+            let (request, body, bytes) = intake.next(
+                on: slot, of: session, in: pipeline.tree, bytesInProgress: waiting, &connections)
+        else { return false }
         if request.operation != .auth, request.operation != .sasl, connections[slot].credentials.isAdmitted,
             connections.isTouchDue(slot)
         {

@@ -35,6 +35,31 @@ struct ReturningSessionTests {
         #expect(ring.shows(1, at: target))
     }
 
+    @Test("A local session that moves during its upgrade is taken when the upgrade and its write are committed")
+    func upgrade() throws {
+        var ring = try ReplicaRing(
+            apart: false, configure: { ($0.localSessions, $0.upgradesLocalSessions) = (true, true) })
+        ring.advance(milliseconds: 3_000)
+        let servers: [ServerID] = [1, 2, 3]
+        let followers = servers.filter { ring.role($0) == .follower }
+        let (first, created) = try ring.greet(followers[0], .new())
+        let session = try #require(created)
+
+        for id in servers { ring.stopDisk(id) }
+        ring.send(.create("/1", flags: 1), xid: 1, on: first, at: followers[0])
+        let request = ConnectRequest(
+            lastZxidSeen: .zero, timeoutMilliseconds: session.timeoutMilliseconds, session: session.session,
+            password: session.password, readOnly: false)
+        let (second, early) = try ring.greet(followers[1], request)
+        #expect(early == nil)
+        ring.send(.create("/1", flags: 1), xid: 1, on: second, at: followers[1])
+        for id in servers { ring.resumeDisk(id) }
+        ring.advance(milliseconds: 100)
+
+        #expect(try ring.welcome(second)?.session == session.session)
+        #expect(try ring.reply(second)?.error == .nodeExists)
+    }
+
     @Test("Later answers about a session wait behind a delayed one, others do not, and an ended session is not valid")
     func order() {
         var answers = SessionAnswers()

@@ -23,8 +23,14 @@ struct ClientConnection: Sendable {
         case closing
     }
 
-    /// Why its next request is not taken, see ``TurnBudget``.
-    enum Delay: Sendable { case none, untilTurn, untilAnswered }
+    /// Why its next request is not taken, see ``TurnBudget`` and ``RequestIntake``.
+    enum Delay: Sendable {
+        case none, untilTurn
+        /// Until all of its requests are answered.
+        case untilAnswered
+        /// Until the next of its writes is.
+        case untilWritten
+    }
 
     let id: ConnectionID
     let peer: String

@@ -256,6 +256,7 @@ struct ConnectionTable: Sendable {
     mutating func endWrite(_ request: Request) -> Bool {
         guard isOpen(request) else { return false }
         slots[request.slot].order.answeredWrite()
+        if slots[request.slot].delay == .untilWritten { slots[request.slot].delay = .none }
         statistics.unanswered &-= 1
         return true
     }
@@ -274,6 +275,7 @@ struct ConnectionTable: Sendable {
         guard slots[request.slot].order.outstanding > 0 else { return fail(request, code, size) }
         statistics.unanswered &+= 1
         slots[request.slot].order.append(.failure(request, code, size))
+        if !budget.queues(TurnBudget.request) { slots[request.slot].delay = .untilAnswered }
     }
 
     /// The next read that waits for no write any more. Refusals before it are sent.
@@ -403,14 +405,19 @@ struct ConnectionTable: Sendable {
         let cost = cost()
         if budget.hasRoom || budget.letsPass(cost) {
             if !isQueued || budget.queues(cost) { return true }
-            slots[slot].delay = .untilAnswered
+            putBack(frame, .untilAnswered, slot)
         } else {
-            slots[slot].delay = .untilTurn
+            putBack(frame, .untilTurn, slot)
             budget.postpone(request.connection)
         }
+        return false
+    }
+
+    /// Leaves the frame that was just cut for later, and reads no more meanwhile.
+    mutating func putBack(_ frame: Range<Int>, _ delay: ClientConnection.Delay, _ slot: Int) {
+        slots[slot].delay = delay
         slots[slot].decoder.putBack(frame)
         pause(slot)
-        return false
     }
 
     /// No more of the connection's requests are taken for now.

@@ -28,6 +28,8 @@ struct CommitPipeline: Sendable {
     var leadsThrough = Instant.distantFuture
     /// When containers and TTL nodes are looked at next.
     private(set) var nextCleanUp = Instant.distantFuture
+    /// Of the waiting writes of this server's own clients.
+    private(set) var requestBytes = 0
     private var waiters = RingBuffer<(zxid: Zxid, waiter: Waiter)>()
     /// Encoded and not applied; the first `handedOut` of them are with the log.
     private var transactions = RingBuffer<Proposal>()
@@ -71,9 +73,11 @@ struct CommitPipeline: Sendable {
     mutating func propose(_ request: Request, _ body: ByteReader, _ identities: [Identity]) -> SizeRefusal? {
         let outcome = preparer.prepare(
             request.operation, body, session: request.session, cxid: request.xid, identities, tree)
-        prepared(
-            for: .write(
-                PendingWrite(request: request, oversize: outcome.oversize, createsWithStat: outcome.createsWithStat)))
+        requestBytes &+= body.remaining
+        let write = PendingWrite(
+            request: request, bytes: body.remaining, oversize: outcome.oversize,
+            createsWithStat: outcome.createsWithStat)
+        prepared(for: .write(write))
         return outcome.oversize
     }
 
@@ -162,6 +166,7 @@ struct CommitPipeline: Sendable {
     @inline(__always)
     mutating func takeWaiter() -> Waiter {
         guard let first = waiters.popFirst() else { preconditionFailure("nothing is in flight") }
+        if case .write(let write) = first.waiter { requestBytes &-= write.bytes }
         return first.waiter
     }
 
@@ -193,7 +198,9 @@ struct CommitPipeline: Sendable {
 
     mutating func drop(after zxid: Zxid) {
         preparer.seal(into: &transactions)
-        while let last = waiters.last, last.zxid > zxid { _ = waiters.popLast() }
+        while let last = waiters.last, last.zxid > zxid {
+            if case .write(let write)? = waiters.popLast()?.waiter { requestBytes -= write.bytes }
+        }
         while let last = transactions.last, last.zxid > zxid { _ = transactions.popLast() }
         handedOut = min(handedOut, transactions.count)
     }

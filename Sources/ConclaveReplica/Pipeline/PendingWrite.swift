@@ -5,6 +5,8 @@ import ConclaveWire
 /// A client's write that waits for its transaction. In every role the reply is made from that transaction, once it is applied.
 struct PendingWrite: Sendable {
     let request: Request
+    /// Of the request's body.
+    let bytes: Int
     /// Set if the transaction would have been too long.
     var oversize: SizeRefusal?
     /// Which parts of a multi are creates that ask for a stat, in order: the transaction does not tell.

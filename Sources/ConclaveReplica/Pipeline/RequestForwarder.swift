@@ -42,6 +42,8 @@ struct RequestForwarder: Sendable {
     /// The writes, syncs and pings of this server's own clients that wait.
     private(set) var count = 0
     private(set) var pingCount = 0
+    /// Of those writes.
+    private(set) var requestBytes = 0
     /// Each in the order in which it was sent.
     private var writes: [SessionID: RingBuffer<PendingWrite>] = [:]
     private var syncs = RingBuffer<Sync>()
@@ -69,7 +71,8 @@ struct RequestForwarder: Sendable {
     ///   out before, and commit nothing more.
     mutating func forward(_ request: Request, _ body: ByteReader, _ identities: [Identity]) -> Bool {
         guard let outline = WriteOutline(request.operation, body) else { return false }
-        let write = PendingWrite(request: request, createsWithStat: outline.createsWithStat)
+        let write = PendingWrite(request: request, bytes: body.remaining, createsWithStat: outline.createsWithStat)
+        requestBytes += write.bytes
         writes[request.session, default: exchange(&spareWrites, with: RingBuffer())].append(write)
         send(request, body, identities)
         return true
@@ -120,6 +123,7 @@ struct RequestForwarder: Sendable {
         else { return nil }
         if writes.values[index].isEmpty { spareWrites = writes.remove(at: index).value }
         count -= 1
+        requestBytes -= write.bytes
         return write
     }
 

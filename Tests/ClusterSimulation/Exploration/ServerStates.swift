@@ -31,6 +31,7 @@ final class ServerStates {
             (cluster.commitLogCount, cluster.containerMilliseconds) = (100, 600_000)
             (cluster.burstBytes, cluster.sliceBytes) = (4_096, 4_096)
             (cluster.sendsPulses, cluster.turnNanoseconds, cluster.sendWindowBytes) = (false, nil, .max)
+            cluster.outstandingBytes = .max
             cluster.forceSnapshotSync = bounds.sendsSnapshots
         }
         all = (0..<bounds.servers).map { State(Bench(process: $0)) }

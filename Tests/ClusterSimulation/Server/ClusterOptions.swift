@@ -45,6 +45,7 @@ struct ClusterOptions: Sendable {
     /// Small enough that a few requests fill them; `nil` for no limit.
     var turnNanoseconds: Int?
     var sendWindowBytes: Int
+    var outstandingBytes: Int
     /// Of the one server that has these options, until it stops.
     var timing = ServerTiming()
     // No seed draws these; see ``ReplicaServer/Setup/adjust``.
@@ -85,7 +86,9 @@ struct ClusterOptions: Sendable {
         plainServer = hasPhysics ? 0 : later.between(1...20)
         turnNanoseconds = Int(later.magnitude(5_000...Int64(TurnBudget.defaultNanoseconds)))
         sendWindowBytes = Int(later.magnitude(100...1 << 20))
+        outstandingBytes = Int(later.magnitude(50...1 << 20))
         if hasPhysics {
+            outstandingBytes = Limits.writesInFlight.value / Physics.scale
             timing.tickMilliseconds = 2_000
             (leaderTimeoutMilliseconds, leaseMilliseconds, shortagePerMille) = (800, 20, 0)
             (diskBacklogBytes, burstBytes, sliceBytes) = (2 << 20, 32 << 10, 8 << 10)
@@ -219,6 +222,7 @@ struct ClusterOptions: Sendable {
         if resizes { (options.reconfigEnabled, options.superDigest) = (true, Resizer.digest) }
         options.readOnlyMode = readOnlyMode
         options.turnNanoseconds = turnNanoseconds
+        options.outstandingBytes = outstandingBytes
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
         return options

@@ -53,8 +53,8 @@ package enum Limits {
     package static let writesInFlight = Limit(
         "writes of a server's clients that wait for their commit", 33_554_432, .bytes,
         beyond:
-            "A write above 32 KiB waits until the one before it on its connection is answered, and so does what follows it.",
-        reason: "Backpressure for pipelined writes and slow disks. `globalOutstandingLimit` bounds the shorter ones.")
+            "A connection with more than 1 MiB of them is not read past its next write until one is answered.",
+        reason: "Backpressure for large writes and slow disks. `globalOutstandingLimit` bounds their number.")
 
     package static let identities = Limit(
         "identities of a connection together", 262_144, .bytes,

@@ -397,7 +397,7 @@ package struct ServerMachine: Sendable {
         } else if let size = pipeline.propose(request, body, identities) {
             filter.logOversize(size, of: connections[request.slot].peer, &connections)
         }
-        connections.beginWrite(request)
+        connections.beginWrite(request, bytes: body.remaining)
         if options.access.audits { authenticator.audit.began(request.decode(body), on: connections[request.slot]) }
     }
 
@@ -419,9 +419,9 @@ package struct ServerMachine: Sendable {
     mutating func committed(through zxid: Zxid, at moment: Moment) {
         advance(to: moment)
         defer { resumePaused() }
-        connections.budget.answeredQueued()
         let before = connections.budget.total
         while pipeline.isDue(committed: zxid) {
+            connections.budget.answeredQueued()
             // In an ensemble the leader and its learners commit in steps.
             if connections.budget.hasSpentTurn(since: before), role == .standalone { return unapplied = zxid }
             switch pipeline.takeWaiter() {
@@ -469,7 +469,7 @@ package struct ServerMachine: Sendable {
         if options.access.audits {
             authenticator.audit.ended(on: request.connection, with: proposal.transaction.change)
         }
-        guard connections.endWrite(request) else { return }
+        guard connections.endWrite(request, bytes: write.bytes) else { return }
         // The leader knows the session elsewhere: only a new connection tells it where the client is (ZOOKEEPER-710).
         if proposal.failure == .sessionMoved { return connections.close(request.slot, .sessionMoved(request.session)) }
         metrics.updates.record(from: request.received, to: now)

@@ -13,7 +13,7 @@ package struct ServerOptions: Sendable {
     package var sizes = SizeLimits()
     /// Requests in flight above which connections with unanswered requests are not read.
     package var outstandingLimit = 1000
-    /// The same in bytes, for long writes: see ``RequestIntake``.
+    /// The same for the bytes of writes: see ``RequestIntake``.
     package var outstandingBytes = Limits.writesInFlight.value
     /// Requests in progress above which nobody's are taken; 0 for no such rule.
     package var requestsInProgress = 0

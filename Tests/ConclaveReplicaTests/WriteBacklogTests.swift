@@ -47,13 +47,14 @@ struct WriteBacklogTests {
         #expect(waiting(at: id) == (0, 0))
     }
 
-    @Test("Beside such a client, another's first long write, its short writes and its pings are taken")
+    @Test("Beside such a client, another's writes are taken up to its share, and so are its pings")
     mutating func bystander() throws {
         let id = try #require(Self.servers.first { ring.role($0) == .follower })
         let (heavy, light) = (try ring.greet(id, .new()).0, try ring.greet(id, .new()).0)
         for id in Self.servers { ring.stopDisk(id) }
         ring.send(long(1...50), from: 1, on: heavy, at: id)
-        ring.send(long(51...51) + [.create("/a"), .create("/b")], from: 1, on: light, at: id)
+        let short = (1...2).map { ClientRequest.create("/short\($0)", [UInt8](repeating: 1, count: 1_000)) }
+        ring.send(short + long(51...51), from: 1, on: light, at: id)
         #expect(waiting(at: id).writes == 13)
         ring.send(.ping, xid: ReservedXid.ping, on: light, at: id)
         ring.advance(milliseconds: 100)
@@ -93,19 +94,15 @@ struct WriteBacklogTests {
     @Test("Refusals do not pile up behind a write that waits for the disk")
     func refusals() throws {
         var options = ServerOptions()
-        (options.turnNanoseconds, options.sizes) = (200_000, SizeLimits(requestBytes: 100))
+        (options.outstandingLimit, options.sizes) = (10, SizeLimits(requestBytes: 100))
         var server = MachineHarness(options)
         let client = try server.connect().id
         server.send(.create("/a"), on: client)
-        for _ in 0..<1_000 {
-            server.send(.create("/b", [UInt8](repeating: 1, count: 100)), on: client)
-            server.advance(milliseconds: 1)
-        }
-        #expect(server.paused.contains(client) && server.machine.connections.statistics.unanswered < 500)
+        for _ in 0..<50 { server.send(.create("/b", [UInt8](repeating: 1, count: 100)), on: client) }
+        #expect(server.paused.contains(client) && server.machine.connections.statistics.unanswered == 10)
         server.sync()
-        for _ in 0..<100 { server.advance(milliseconds: 1) }
         var answers = 0
         while try server.next(client, for: .create2) != nil { answers += 1 }
-        #expect(answers == 1_001)
+        #expect(answers == 51)
     }
 }

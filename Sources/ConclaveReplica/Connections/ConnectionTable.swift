@@ -247,15 +247,15 @@ struct ConnectionTable: Sendable {
     // MARK: The order of replies
 
     /// Later requests wait for the reply to this one.
-    mutating func beginWrite(_ request: Request) {
-        slots[request.slot].order.beganWrite()
+    mutating func beginWrite(_ request: Request, bytes: Int = 0) {
+        slots[request.slot].order.beganWrite(bytes: bytes)
         statistics.unanswered &+= 1
     }
 
     /// - Returns: whether the reply is still wanted.
-    mutating func endWrite(_ request: Request) -> Bool {
+    mutating func endWrite(_ request: Request, bytes: Int = 0) -> Bool {
         guard isOpen(request) else { return false }
-        slots[request.slot].order.answeredWrite()
+        slots[request.slot].order.answeredWrite(bytes: bytes)
         if slots[request.slot].delay == .untilWritten { slots[request.slot].delay = .none }
         statistics.unanswered &-= 1
         return true
@@ -275,7 +275,9 @@ struct ConnectionTable: Sendable {
         guard slots[request.slot].order.outstanding > 0 else { return fail(request, code, size) }
         statistics.unanswered &+= 1
         slots[request.slot].order.append(.failure(request, code, size))
-        if !budget.queues(TurnBudget.request) { slots[request.slot].delay = .untilAnswered }
+        if slots[request.slot].order.outstanding >= options.outstandingLimit {
+            slots[request.slot].delay = .untilAnswered
+        }
     }
 
     /// The next read that waits for no write any more. Refusals before it are sent.

@@ -4,15 +4,15 @@ import ConclaveWire
 
 /// Cuts a connection's next request from its input, unless the turn or the server's memory has no room for it.
 ///
-/// Only a long write behind another of its connection waits for memory. Short ones are bounded by their number, and must be read:
-/// the pings that keep their session are behind them.
+/// Only a connection that has used its own share waits for memory. The others must be read: the pings that keep their sessions are
+/// behind their writes.
 struct RequestIntake: Sendable {
     private let outstandingBytes: Int
-    private let shortBytes: Int
+    private let shareBytes: Int
 
     init(_ options: ServerOptions) {
         outstandingBytes = options.outstandingBytes
-        shortBytes = options.outstandingBytes / 1_024
+        shareBytes = options.outstandingBytes / 32
     }
 
     /// - Parameter bytesInProgress: of the writes of all connections that wait for a commit.
@@ -33,8 +33,8 @@ struct RequestIntake: Sendable {
             operation: header.operation, received: connections.now)
         let cost = request.cost(frameBytes: frame.count)
         if bytes == frame.count {
-            if bytes > shortBytes, bytesInProgress >= outstandingBytes, request.operation.isWrite,
-                connections[slot].order.outstanding > 0
+            if bytesInProgress >= outstandingBytes, connections[slot].order.writeBytes > shareBytes,
+                request.operation.isWrite
             {
                 connections.putBack(frame, .untilWritten, slot)
                 return nil

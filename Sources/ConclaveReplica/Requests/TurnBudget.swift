@@ -67,7 +67,7 @@ package struct TurnBudget: Sendable {
     /// Whether it may go on with a request of that cost although it has no room.
     func letsPass(_ cost: Int) -> Bool { (total &- runBase) + cost <= limit / 100 }
 
-    /// Counts a read or a refusal that is to wait behind a write, unless a turn's worth of them waits already.
+    /// Counts a read that is to wait behind a write, unless a turn's worth of them waits already.
     mutating func queues(_ cost: Int) -> Bool {
         guard queued < limit else { return false }
         queued += cost

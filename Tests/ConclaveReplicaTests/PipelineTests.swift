@@ -209,7 +209,7 @@ struct PipelineTests {
     @Test("Above the limit of requests in flight, connections with unanswered requests are not read, and then go on")
     func backPressure() throws {
         var options = ServerOptions()
-        options.outstandingLimit = 10
+        options.backPressure.outstandingLimit = 10
         var server = MachineHarness(options)
         let client = try server.connect().id
         let other = try server.connect().id

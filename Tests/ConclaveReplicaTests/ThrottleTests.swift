@@ -81,8 +81,8 @@ struct ThrottleTests {
     @Test("While enough requests are in progress nobody's are taken, and what has waited too long is refused")
     func late() throws {
         var harness = Self.harness {
-            $0.requestsInProgress = 1
-            $0.longestWaitMilliseconds = 50
+            $0.backPressure.requestsInProgress = 1
+            $0.backPressure.longestWaitMilliseconds = 50
         }
         let (writer, _) = try harness.connect()
         let (reader, _) = try harness.connect()
@@ -102,8 +102,8 @@ struct ThrottleTests {
     @Test("A connection ends whose request has waited longer than its session may be silent, if that is asked for")
     func stale() throws {
         var harness = Self.harness {
-            $0.requestsInProgress = 1
-            $0.dropsLateRequests = true
+            $0.backPressure.requestsInProgress = 1
+            $0.backPressure.dropsLateRequests = true
         }
         let (writer, _) = try harness.connect(timeout: 40_000)
         let (reader, _) = try harness.connect(timeout: 6_000)

@@ -10,7 +10,7 @@ struct WriteBacklogTests {
     private var ring: ReplicaRing
 
     init() throws {
-        ring = try ReplicaRing(4, apart: false, observers: 1, configure: { $0.outstandingBytes = 100_000 })
+        ring = try ReplicaRing(4, apart: false, observers: 1, configure: { $0.backPressure.outstandingBytes = 100_000 })
         ring.advance(milliseconds: 3_000)
     }
 
@@ -94,7 +94,7 @@ struct WriteBacklogTests {
     @Test("Refusals do not pile up behind a write that waits for the disk")
     func refusals() throws {
         var options = ServerOptions()
-        (options.outstandingLimit, options.sizes) = (10, SizeLimits(requestBytes: 100))
+        (options.backPressure.outstandingLimit, options.sizes) = (10, SizeLimits(requestBytes: 100))
         var server = MachineHarness(options)
         let client = try server.connect().id
         server.send(.create("/a"), on: client)

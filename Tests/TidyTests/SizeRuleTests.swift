@@ -6,7 +6,7 @@ import Testing
 @Suite("The rule on the size of types", .aside) struct SizeRuleTests {
     static let exceptions: [String: SizeRule.Exception] = [
         "ConclaveConsensus.EnsembleOptions": .init(properties: 32, "One property for each setting."),
-        "ConclaveReplica.ServerOptions": .init(properties: 38, "One property for each setting."),
+        "ConclaveReplica.ServerOptions": .init(properties: 35, "One property for each setting."),
         "ConclaveServer.EnsembleSettings": .init(properties: 39, "One property for each configuration key."),
         "ConclaveServer.SecuritySettings": .init(properties: 29, "One property for each configuration key."),
         "ConclaveServer.ServerConfiguration": .init(properties: 56, "Public API, with a property for each key."),

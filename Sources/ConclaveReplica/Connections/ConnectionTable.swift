@@ -275,7 +275,7 @@ struct ConnectionTable: Sendable {
         guard slots[request.slot].order.outstanding > 0 else { return fail(request, code, size) }
         statistics.unanswered &+= 1
         slots[request.slot].order.append(.failure(request, code, size))
-        if slots[request.slot].order.outstanding >= options.outstandingLimit {
+        if slots[request.slot].order.outstanding >= options.backPressure.outstandingLimit {
             slots[request.slot].delay = .untilAnswered
         }
     }
@@ -371,12 +371,12 @@ struct ConnectionTable: Sendable {
     @inline(__always)
     func mayProceed(_ slot: Int, inProgress: Int) -> Bool {
         slots[slot].output.count < Self.outputHighWaterBytes && slots[slot].delay == .none && !isThrottled(inProgress)
-            && (inProgress < options.outstandingLimit || slots[slot].order.outstanding == 0)
+            && (inProgress < options.backPressure.outstandingLimit || slots[slot].order.outstanding == 0)
     }
 
     /// Whether so many are in progress that nobody's requests are taken (`request_throttle_max_requests`).
     private func isThrottled(_ inProgress: Int) -> Bool {
-        options.requestsInProgress > 0 && inProgress >= options.requestsInProgress
+        options.backPressure.requestsInProgress > 0 && inProgress >= options.backPressure.requestsInProgress
     }
 
     /// Pauses a connection that may not proceed.

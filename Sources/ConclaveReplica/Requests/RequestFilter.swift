@@ -12,8 +12,8 @@ struct RequestFilter: Sendable {
 
     init(_ options: ServerOptions) {
         sizes = options.sizes
-        longestWaitMilliseconds = options.longestWaitMilliseconds
-        dropsLateRequests = options.dropsLateRequests
+        longestWaitMilliseconds = options.backPressure.longestWaitMilliseconds
+        dropsLateRequests = options.backPressure.dropsLateRequests
     }
 
     /// - Parameter bytes: how long its frame is.

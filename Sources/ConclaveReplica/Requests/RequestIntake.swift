@@ -11,8 +11,8 @@ struct RequestIntake: Sendable {
     private let shareBytes: Int
 
     init(_ options: ServerOptions) {
-        outstandingBytes = options.outstandingBytes
-        shareBytes = options.outstandingBytes / 32
+        outstandingBytes = options.backPressure.outstandingBytes
+        shareBytes = options.backPressure.outstandingBytes / 32
     }
 
     /// - Parameter bytesInProgress: of the writes of all connections that wait for a commit.

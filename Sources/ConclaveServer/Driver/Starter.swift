@@ -181,12 +181,12 @@ extension ServerConfiguration {
         options.minimumSessionTimeoutMilliseconds = Int64(sessionTimeoutMilliseconds.lowerBound)
         options.maximumSessionTimeoutMilliseconds = Int64(sessionTimeoutMilliseconds.upperBound)
         options.sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: ensemble?.extraPacketBytes)
-        options.outstandingLimit = outstandingRequestLimit
+        options.backPressure.outstandingLimit = outstandingRequestLimit
         options.turnNanoseconds = TurnBudget.defaultNanoseconds
         options.sessionLimit = maximumSessions
-        options.requestsInProgress = requestsInProgress
-        options.longestWaitMilliseconds = Int64(longestWaitMilliseconds)
-        options.dropsLateRequests = checksLateRequests && dropsLateRequests
+        options.backPressure.requestsInProgress = requestsInProgress
+        options.backPressure.longestWaitMilliseconds = Int64(longestWaitMilliseconds)
+        options.backPressure.dropsLateRequests = checksLateRequests && dropsLateRequests
         options.connectionThrottle = connectionThrottle
         if maximumWatchesPerConnection > 0 { options.watchBudget.pathsPerWatcher = maximumWatchesPerConnection }
         options.watchBudget.bytesPerWatcher = maximumWatchBytesPerConnection

@@ -222,7 +222,7 @@ struct ClusterOptions: Sendable {
         if resizes { (options.reconfigEnabled, options.superDigest) = (true, Resizer.digest) }
         options.readOnlyMode = readOnlyMode
         options.turnNanoseconds = turnNanoseconds
-        options.outstandingBytes = outstandingBytes
+        options.backPressure.outstandingBytes = outstandingBytes
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
         return options

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import Synchronization
 
 /// The removal of a member's node in the background, known for as long as it is under way.
@@ -8,20 +9,24 @@ import Synchronization
 final class DoubleBarrierWithdrawal: Sendable {
     /// The withdrawals of one session that are under way.
     private final class Table: SessionLocal {
-        let members = Mutex<[DoubleBarrierNodes]>([])
+        let members = Mutex<[(nodes: DoubleBarrierNodes, isGone: OneShot<Void>)]>([])
     }
 
     private let table: Table
     private let nodes: DoubleBarrierNodes
+    private let isGone = OneShot<Void>()
 
     private init(_ nodes: DoubleBarrierNodes, _ client: ZooKeeperClient) {
         table = client.locals[Table.self]
         self.nodes = nodes
-        table.members.withLock { $0.append(nodes) }
+        table.members.withLock { $0.append((nodes, isGone)) }
     }
 
     /// The cleaner drops its work when that is done or the session is over.
-    deinit { table.members.withLock { $0.removeAll { $0 == nodes } } }
+    deinit {
+        table.members.withLock { $0.removeAll { $0.nodes == nodes } }
+        isGone.fire(())
+    }
 
     /// Starts to remove the member's node, and then `ready` if nobody is left for whom it was made: other libraries believe it.
     ///
@@ -35,18 +40,19 @@ final class DoubleBarrierWithdrawal: Sendable {
         let isRefused = error.map { !$0.isOutcomeUnknown && $0.code != .deadlineExceeded } ?? false
         return client.cleaner.start { client throws(ZooKeeperError) in
             try await client.deleteIfPresent(withdrawal.nodes.own)
+            withdrawal.isGone.fire(())
             guard !isRefused, let ready = try await client.exists(nodes.ready) else { return }
             _ = try await nodes.confirm(ready, client)
         }
     }
 
-    /// Deletes the nodes that this client is about to remove at a barrier, in one round trip.
-    static func overtake(at path: String, of client: ZooKeeperClient) async throws(ZooKeeperError) {
-        let pending = client.locals[Table.self].members.withLock { $0.filter { $0.path.isSameNode(as: path) } }
-        guard !pending.isEmpty else { return }
-        var pipeline = Pipeline(client)
-        let answers = pending.map { pipeline.delete($0.own) }
-        await pipeline.send()
-        for answer in answers { _ = try await answer.valueIfPresent() }
+    /// Waits for the nodes that this client is removing at a barrier.
+    ///
+    /// It sends nothing: at a slow server, deletes of attempts that give up and begin anew would pile up faster than they are answered.
+    static func wait(at path: String, of client: ZooKeeperClient) async throws(ZooKeeperError) {
+        let pending = client.locals[Table.self].members.withLock { $0.filter { $0.nodes.path.isSameNode(as: path) } }
+        for member in pending {
+            do { try await member.isGone.wait() } catch { throw ZooKeeperError(.cancelled) }
+        }
     }
 }

@@ -84,9 +84,7 @@ public struct DoubleBarrier: Sendable {
         return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew) {
             attempt throws(ZooKeeperError) in
             // Before the own node is asked for: who gives up here has nothing to withdraw, and adds no work for the next.
-            try await attempt.repeating { () async throws(ZooKeeperError) in
-                try await DoubleBarrierWithdrawal.wait(at: path, of: attempt.client)
-            }
+            try await DoubleBarrierWithdrawal.wait(at: path, of: attempt.client)
             do throws(ZooKeeperError) {
                 try await enter(nodes, attempt)
             } catch {

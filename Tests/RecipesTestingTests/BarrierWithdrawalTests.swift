@@ -1,0 +1,65 @@
+import ConclaveClient
+import ConclaveCore
+import Recipes
+import RecipesTesting
+import Synchronization
+import TestLanes
+import Testing
+
+/// A client enters a double barrier while the node of its last attempt waits for a connection to be removed.
+@Suite("Pending withdrawals from a double barrier", .live)
+struct BarrierWithdrawalTests {
+    /// A barrier for one, whose member has withdrawn without a connection.
+    private static func withdrawn(_ client: EnsembleClient, _ servers: TestEnsemble) async throws -> DoubleBarrier {
+        let barrier = DoubleBarrier(client, at: "/round", count: 1)
+        let member = try await barrier.enter()
+        try await servers.cutOff(client.session)
+        member.withdraw()
+        return barrier
+    }
+
+    @Test("Attempts that time out behind it send nothing")
+    func timeouts() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let client = try servers.ensembleClient()
+            let barrier = try await Self.withdrawn(client, servers)
+            let steps = Mutex<[String]>([])
+            await ClientStep.$observer.withValue({ step in steps.withLock { $0.append(step) } }) {
+                for timeout in [Duration.zero, .milliseconds(1), .milliseconds(20)] {
+                    let error = await #expect(throws: ZooKeeperError.self) { try await barrier.enter(timeout: timeout) }
+                    #expect(error?.code == (timeout == .zero ? .connectionLoss : .deadlineExceeded))
+                }
+            }
+            #expect(steps.withLock { $0 } == [])
+        }
+    }
+
+    @Test("The next attempt enters alone, with the same session or with the next", arguments: [false, true])
+    func goesOn(losesSession: Bool) async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let client = try servers.ensembleClient()
+            let barrier = try await Self.withdrawn(client, servers)
+            let session = client.session
+            async let entering = barrier.enter()
+            if losesSession { try await servers.advance(by: session.sessionTimeout * 2) }
+            try await servers.recover()
+            let member = try await entering
+            #expect((client.session.sessionID != session.sessionID) == losesSession)
+            #expect(try await barrier.members() == 1)
+            try await member.leave()
+        }
+    }
+
+    @Test("The wait ends with its task, and with the client", arguments: [false, true])
+    func ends(closes: Bool) async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let client = try servers.ensembleClient()
+            let barrier = try await Self.withdrawn(client, servers)
+            let entering = Task { try await barrier.enter() }
+            await #expect(throws: ZooKeeperError.self) { try await barrier.enter(timeout: .milliseconds(20)) }
+            if closes { await client.close() } else { entering.cancel() }
+            let error = await #expect(throws: ZooKeeperError.self) { try await entering.value }
+            #expect(closes ? error?.isSessionOver == true : error?.code == .cancelled)
+        }
+    }
+}

@@ -25,6 +25,8 @@ struct Arguments {
     var planted: String?
     /// Servers have small limits, and clients try them.
     var triesLimits = false
+    /// Clients move while they write, and count their requests anew.
+    var clientsMove = false
     /// The ensemble grows and shrinks.
     var resizes = false
     /// Disks are damaged and replaced.
@@ -71,6 +73,10 @@ struct Arguments {
                 hasOperator = true
                 continue
             }
+            if name == "--moves" {
+                clientsMove = true
+                continue
+            }
             if name == "--limits" {
                 triesLimits = true
                 continue
@@ -109,6 +115,9 @@ struct Arguments {
         if isServices, recipes == nil { recipes = RecipeFamily.mixed }
         if isServices, checksSpecification || triesLimits {
             throw Mistake(message: "--services goes with neither --specification nor --limits")
+        }
+        if clientsMove, recipes != nil || triesLimits || planted != nil || wantsTable || profiles.contains(.physics) {
+            throw Mistake(message: "--moves goes with none of --recipes, --services, --limits, --planted and physics")
         }
         if let planted, !bugs.contains(planted) { throw Mistake(message: "no bug is called \(planted)") }
         let others = arguments.filter {
@@ -183,6 +192,10 @@ struct Arguments {
     /// The same, keeping the trace or not.
     func traced(_ profile: FaultProfile) -> @Sendable (UInt64, Bool) -> RunReport {
         let lines = lines
+        if clientsMove {
+            let sweep = MovingSweep(profile, servers: checked(.init()), clients: (), options: options(profile))
+            return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
+        }
         guard let recipes else {
             let sweep = clusters(profile)
             return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
@@ -252,6 +265,7 @@ struct Arguments {
         if isServices { command += " --services" }
         if resizes { command += " --resize" }
         if damagesDisks { command += " --damage" }
+        if clientsMove { command += " --moves" }
         if triesLimits { command += " --limits" }
         if checksSpecification { command += hasJudges ? " --specification" : " --specification only" }
         if let planted { command += " --planted \(planted)" }
@@ -288,6 +302,7 @@ struct Arguments {
                            the sequence numbers; servers differ in their ticks and limits for sessions
           --limits         servers take no more than some thousand bytes, some less than others, and clients try that;
                            their ticks and limits for sessions differ
+          --moves          clients move between servers with writes in flight, and reuse their xids as kazoo does
           --resize         the ensemble grows from one voter to three and five, and shrinks to three
           --damage         disks are damaged and replaced, besides the faults of the profile
           --operator       no profiles: an operator grows the ensemble and restores, swaps, copies, rolls back and wipes disks

@@ -150,7 +150,7 @@ extension LogEntry {
         // Refused because of the session, not of the request: no model of the tree can foresee it.
         case .error(let code) where SessionRefusal.codes.contains(code) || code == SizeRefusal.code: kind = .other
         case .multi(let parts) where parts.contains(.error(code: SizeRefusal.code)): kind = .other
-        default: if header.session == .none || header.cxid == Resizer.xid { kind = .other }
+        default: if header.session == .none || header.cxid >= Resizer.xid { kind = .other }
         }
         var fingerprint: UInt64 = 0xCBF2_9CE4_8422_2325
         for byte in Proposal(transaction).body { fingerprint = (fingerprint ^ UInt64(byte)) &* 0x100_0000_01B3 }

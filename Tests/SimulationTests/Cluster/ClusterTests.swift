@@ -51,6 +51,18 @@ import Testing
         #expect(report.idleRuns == 0)
     }
 
+    @Test("clients that move with writes in flight and reuse their xids are told their own outcomes")
+    func moves() {
+        let sweep = MovingSweep(.everything, servers: .init(), clients: ()) { seed in
+            var options = SimulationOptions.drawn(seed: seed)
+            options.safetyMilliseconds = 2_500
+            return options
+        }
+        let report = sweep.run(1...Replay.seedCount(orElse: 3))
+        #expect(report.failures.map(\.violation) == [])
+        #expect(report.tallies["moves with writes in flight", default: 0] > 100)
+    }
+
     @Test("the same seed gives the same trace in two processes")
     func determinism() async throws {
         let sweep = ClusterSweep(.everything, servers: .init(), clients: .init())

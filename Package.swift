@@ -31,6 +31,7 @@ let package = Package(
         // The pure ring: no clock, lock, task, file or socket.
         .target(name: "ConclaveCore", swiftSettings: pure),
         .target(name: "ConclaveWire", dependencies: ["ConclaveCore"], swiftSettings: pure),
+        .target(name: "ConclaveArguments", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(name: "RecipeLayouts", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(name: "ConclaveIdentity", dependencies: ["ConclaveCore"], swiftSettings: pure),
         .target(
@@ -113,7 +114,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
+                "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts",
+                "ConclaveCore", "ConclaveWire",
                 "ConclaveStorage", "ConclaveSystem",
                 "ConclaveClient",
                 "ConclaveServer",
@@ -133,23 +135,27 @@ let package = Package(
             ],
             path: "Benchmarks/Kit", swiftSettings: strict),
         .executableTarget(
-            name: "conclave-load", dependencies: ["BenchmarkKit", "ConclaveCore", "ConclaveSystem"],
+            name: "conclave-load",
+            dependencies: ["ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem"],
             path: "Benchmarks/Load", swiftSettings: strict),
         .executableTarget(
-            name: "recipe-load", dependencies: ["BenchmarkKit", "ConclaveClient"], path: "Benchmarks/RecipeLoad",
+            name: "recipe-load", dependencies: ["ConclaveArguments", "BenchmarkKit", "ConclaveClient"],
+            path: "Benchmarks/RecipeLoad",
             swiftSettings: strict),
         .executableTarget(
             name: "lock-holder", dependencies: ["Recipes"], path: "Benchmarks/LockHolder", swiftSettings: strict),
         .executableTarget(
             name: "conclave-bench",
             dependencies: [
-                "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveCommandKit",
+                "ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient",
+                "ConclaveCommandKit",
             ],
             path: "Benchmarks/Bench", swiftSettings: strict),
         .executableTarget(
             name: "MicroBenchmarks",
             dependencies: [
-                "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
+                "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore", "ConclaveWire",
+                "ConclaveTree", "ConclaveStorage",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveSession", "ConclaveClient", "Recipes",
             ],
             path: "Benchmarks/Micro", exclude: ["thresholds.txt"], swiftSettings: strict),
@@ -252,7 +258,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveCommandTests",
             dependencies: [
-                "ConclaveBackup", "ConclaveAdmin", "ConclaveCore", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore", "ConclaveSystem",
+                "ConclaveClient", "ConclaveServer",
                 "ConclaveCommandKit", "Recipes",
                 "TestLanes", "TestFixtures",
             ],
@@ -274,7 +281,8 @@ let package = Package(
             ],
             path: "Tests/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(
-            name: "simulate", dependencies: ["ConclaveSimulator", "ClusterSimulation", "RecipeSimulation"],
+            name: "simulate",
+            dependencies: ["ConclaveArguments", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation"],
             path: "Tests/Simulate", swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
@@ -286,7 +294,8 @@ let package = Package(
         .testTarget(
             name: "BenchmarkTests",
             dependencies: [
-                "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire", "WireFixtures",
+                "ConclaveArguments", "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire",
+                "WireFixtures",
                 "ConclaveSystem",
                 "ConclaveServer",
                 "TestLanes",

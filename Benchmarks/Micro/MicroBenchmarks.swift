@@ -1,9 +1,15 @@
 import BenchmarkKit
+import ConclaveArguments
 import Foundation
 
 /// Micro benchmarks: `swift run -c release MicroBenchmarks help`.
 @main
 enum MicroBenchmarks {
+    private static let thresholds = OptionSpecification("--thresholds", value: "FILE", help: "another file of limits")
+    private static let specification = CommandSpecification(
+        "MicroBenchmarks", summary: "counts instructions and allocations", usage: "[ACTION] [NAME …]",
+        options: [thresholds], arguments: 0...Int.max)
+
     static let usage = """
         Usage: MicroBenchmarks [times] [NAME …]     processor time and allocations of each case
                MicroBenchmarks check [NAME …]       instructions and allocations against Benchmarks/Micro/thresholds.txt
@@ -26,18 +32,14 @@ enum MicroBenchmarks {
     }
 
     private static func run(_ words: [String]) throws -> Int32 {
-        var words = words
-        var file = "Benchmarks/Micro/thresholds.txt"
-        if let place = words.firstIndex(of: "--thresholds") {
-            guard place + 1 < words.count else { throw MicroError("--thresholds needs a file") }
-            file = words[place + 1]
-            words.removeSubrange(place...(place + 1))
-        }
-        let commands = ["times", "check", "update", "tree", "count", "help", "--help", "-h"]
+        let given = try ArgumentParser(specification).parse(words)
+        var words = given.has(.help) ? ["help"] : given.positional
+        let file = given.text(thresholds) ?? "Benchmarks/Micro/thresholds.txt"
+        let commands = ["times", "check", "update", "tree", "count", "help"]
         let command = words.first.flatMap { commands.contains($0) ? $0 : nil } ?? "times"
         if words.first == command { words.removeFirst() }
         switch command {
-        case "help", "--help", "-h":
+        case "help":
             print(usage + MicroCase.all.map { "  \($0.name)\t\($0.text)" }.joined(separator: "\n"))
             return 0
         case "tree":

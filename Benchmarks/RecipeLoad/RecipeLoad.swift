@@ -1,15 +1,25 @@
 import BenchmarkKit
+import ConclaveArguments
 import ConclaveClient
 import Foundation
 
 /// `recipe-load`: one recipe under load, one line of result.
 @main
 struct RecipeLoad {
+    private static let server = OptionSpecification(
+        "--server", value: "HOSTS", repeats: true, help: "the connect string")
+    private static let seconds = OptionSpecification(
+        "--seconds", value: "S", repeats: true, help: "the measured time (3)")
+    private static let specification = CommandSpecification(
+        "recipe-load", summary: "puts one recipe under load at a server or an ensemble and prints its figure",
+        usage: "NAME --server HOSTS [--seconds S]", options: [server, seconds], arguments: 1...1)
+
     static let help = """
-        recipe-load: puts one recipe under load at a server or an ensemble and prints its figure.
+        recipe-load: \(specification.summary).
 
-          recipe-load NAME --server HOSTS [--seconds S]
+          recipe-load \(specification.usage)
 
+        \(HelpText.options(of: specification))
         Names:
         \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 21, withPad: " ", startingAt: 0))\($0.text)" }
             .joined(separator: "\n"))
@@ -18,31 +28,21 @@ struct RecipeLoad {
         """
 
     static func main() async {
-        var words = Array(CommandLine.arguments.dropFirst())[...]
-        var servers: String?
-        var seconds = 3.0
-        var measurement: RecipeMeasurement?
-        while let word = words.popFirst() {
-            switch word {
-            case "--help", "-h", "help":
-                print(help)
-                return
-            case "--server":
-                guard let value = words.popFirst() else { refuse("--server needs a value") }
-                servers = value
-            case "--seconds":
-                guard let value = words.popFirst().flatMap(Double.init), value > 0, value < 3_600 else {
-                    refuse("--seconds needs a number")
-                }
-                seconds = value
-            default:
-                guard measurement == nil, let found = RecipeMeasurement.named(word) else {
-                    refuse("\(word) is not known")
-                }
-                measurement = found
+        do throws(UsageError) {
+            let given = try ArgumentParser(specification).parse(Array(CommandLine.arguments.dropFirst()))
+            if given.has(.help) || given.positional == ["help"] { return print(help) }
+            guard let measurement = RecipeMeasurement.named(given.positional[0]) else {
+                throw UsageError("\(given.positional[0]) is not known")
             }
+            guard let servers = given.text(server) else { throw UsageError("--server is needed") }
+            await run(measurement, at: servers, seconds: try given.number(seconds, in: 0.001...3_600) ?? 3)
+        } catch {
+            FileHandle.standardError.write(Data("recipe-load: \(error)\n\n\(help)\n".utf8))
+            exit(2)
         }
-        guard let measurement, let servers else { refuse("a name and --server are needed") }
+    }
+
+    private static func run(_ measurement: RecipeMeasurement, at servers: String, seconds: Double) async {
         var generator = SystemRandomNumberGenerator()
         let folder = "/recipe-load-\(String(generator.next() as UInt64, radix: 16))"
         let environment = RecipeEnvironment(servers: servers, seconds: seconds, folder: folder)
@@ -59,10 +59,5 @@ struct RecipeLoad {
             FileHandle.standardError.write(Data("recipe-load: \(measurement.name): \(error)\n".utf8))
             exit(1)
         }
-    }
-
-    private static func refuse(_ reason: String) -> Never {
-        FileHandle.standardError.write(Data("recipe-load: \(reason)\n\n\(help)\n".utf8))
-        exit(2)
     }
 }

@@ -1,4 +1,5 @@
 import BenchmarkKit
+import ConclaveArguments
 import Testing
 
 @testable import conclave_bench
@@ -8,9 +9,9 @@ struct ArgumentsTests {
     @Test(
         "What is not understood is refused with a sentence",
         arguments: [
-            (["--fast"], "--fast is not known"),
-            (["--servers"], "--servers needs a value"),
-            (["--servers", "0"], "--servers 0: expected a number from 1 to 9"),
+            (["--fastest"], "unknown option --fastest"),
+            (["--servers"], "--servers needs a value (N)"),
+            (["--servers", "0"], #"--servers must be a whole number from 1 to 9, not "0""#),
             (["--rate", "10,x"], "--rate 10,x: expected numbers from 1 to 1000000, separated by commas"),
             (["--rate", ""], "--rate : expected numbers from 1 to 1000000, separated by commas"),
             (["--connect", "a:1", "--apache"], "use --connect or --apache, not both"),
@@ -18,10 +19,10 @@ struct ArgumentsTests {
             (["--leader-only", "--connect", "a:1"], "use --connect or --leader-only, not both"),
             (["--cost-of", "tls"], "--cost-of takes observers or backup"),
             (["--cost-of", "backup", "--servers", "3"], "--cost-of backup measures one server"),
-            (["--seconds", "nan"], "--seconds nan: expected a number from 0.1 to 600"),
+            (["--seconds", "nan"], #"--seconds must be a number from 0.1 to 600, not "nan""#),
         ])
     func refused(words: [String], reason: String) {
-        let error = #expect(throws: LoadError.self) { try BenchArguments(words) }
+        let error = #expect(throws: UsageError.self) { try BenchArguments(words) }
         #expect(error?.description == reason)
     }
 
@@ -31,6 +32,11 @@ struct ArgumentsTests {
         #expect(arguments.rival == .without)
         #expect([arguments.servers, arguments.observers] == [servers, observers])
         #expect(BenchCase.all(arguments).map(\.name) == ["set-1x1", "set-8x64", "set-64x1"])
+    }
+
+    @Test("An option that is given twice takes its last value")
+    func repeated() throws {
+        #expect(try BenchArguments(["--quick", "--servers", "5", "--quick", "--servers", "1"]).servers == 1)
     }
 
     @Test("The kernel's counts run only by name, also beside Redis")

@@ -1,4 +1,6 @@
+import ConclaveArguments
 import ConclaveCommandKit
+import ConclaveCore
 import Testing
 
 @Suite("Command line arguments")
@@ -21,6 +23,16 @@ struct ArgumentTests {
         } catch {
             return error.message
         }
+    }
+
+    @Test("An optional value is taken unless the line ends or another option follows")
+    func optionalValue() throws {
+        let planted = OptionSpecification("--planted", value: "NAME", isValueOptional: true, help: "")
+        let parser = ArgumentParser(CommandSpecification("simulate", summary: "", usage: "", options: [planted]))
+        #expect(try parser.parse(["--planted", "bug"]).text(planted) == "bug")
+        #expect(try parser.parse(["--planted"]).text(planted) == "")
+        #expect(try parser.parse(["--planted", "--help"]).has(.help))
+        #expect(try parser.parse([]).text(planted) == nil)
     }
 
     @Test("Options stand anywhere, with a blank or an equals sign")
@@ -142,7 +154,7 @@ struct ArgumentTests {
             ("2m", .seconds(120)), ("1h", .seconds(3600)), ("1d", .seconds(86_400)), ("0", .zero),
             ("1m30s", .seconds(90)), ("1d2h3m4s5ms", .milliseconds(93_784_005)), ("1.5h30s", .seconds(5430)),
         ])
-    func durations(text: String, expected: Duration) { #expect(DurationText.parse(text) == expected) }
+    func durations(text: String, expected: Duration) { #expect(WrittenDuration.parse(text) == expected) }
 
     @Test(
         "What is no time is refused",
@@ -150,5 +162,5 @@ struct ArgumentTests {
             "", "s", "-1", "1w", "1e3", "nan", "1 s", "99999999999999999999", ".", "1..2", "30s1m", "1m1m", "1m30", "m",
             "1m s",
         ])
-    func noDurations(text: String) { #expect(DurationText.parse(text) == nil) }
+    func noDurations(text: String) { #expect(WrittenDuration.parse(text) == nil) }
 }

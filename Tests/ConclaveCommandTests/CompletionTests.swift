@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveCommandKit
 import Foundation
 import TestLanes

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveServer
@@ -28,7 +29,7 @@ struct OneToolTests {
         for command in commands {
             for action in command.actions where action.runsCommand && action.arguments.upperBound == .max {
                 let own = Array(repeating: "/a", count: action.arguments.lowerBound - 1)
-                let parser = ArgumentParser(command)
+                let parser = Tool.parser(for: command)
                 #expect(throws: UsageError.self) {
                     try parser.parse([action.name] + own.dropLast() + ["--", "/bin/sh", "x"])
                 }
@@ -37,7 +38,7 @@ struct OneToolTests {
         }
         // Words that are no program are still what they were for earlier releases.
         #expect(
-            (try? ArgumentParser(QueueTool.specification).parse(["consume", "--", "/no/such/queue", "sh"]))?.command
+            (try? Tool.parser(for: QueueTool.specification).parse(["consume", "--", "/no/such/queue", "sh"]))?.command
                 == ["sh"])
     }
 

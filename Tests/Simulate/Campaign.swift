@@ -6,7 +6,7 @@ import ConclaveSimulator
 /// Profiles take turns, one seed each: a run that is stopped early has tried all of them equally, and no processor waits
 /// for the end of a profile.
 struct Campaign {
-    let arguments: Arguments
+    let arguments: SimulateArguments
     private let runs: [@Sendable (UInt64) -> RunReport]
     private var reports: [SweepReport]
     private var times: [Duration]
@@ -14,7 +14,7 @@ struct Campaign {
     /// Runs that were begun.
     private var begun: UInt64 = 0
 
-    init(_ arguments: Arguments) {
+    init(_ arguments: SimulateArguments) {
         self.arguments = arguments
         runs = arguments.profiles.map { arguments.runner($0) }
         reports = arguments.profiles.map { _ in SweepReport() }

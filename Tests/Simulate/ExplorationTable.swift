@@ -6,7 +6,7 @@ struct ExplorationTable {
     /// A state of a server takes about 40 KB.
     private static let serverStateLimit = 150_000
 
-    let arguments: Arguments
+    let arguments: SimulateArguments
 
     /// - Returns: whether every step was accepted.
     func run() -> Bool {

@@ -2,7 +2,7 @@ import ClusterSimulation
 
 /// `simulate --operator`: many seeds of ``OperatorRun``, one seed with its trace, or the table of its planted bugs.
 struct OperatorCampaign {
-    let arguments: Arguments
+    let arguments: SimulateArguments
 
     private var planted: OperatorRun.Bug? { arguments.planted.flatMap(OperatorRun.Bug.init(rawValue:)) }
 

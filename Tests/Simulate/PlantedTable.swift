@@ -13,10 +13,10 @@ struct PlantedTable {
         var time = Duration.zero
     }
 
-    let arguments: Arguments
+    let arguments: SimulateArguments
     private let bugs: [String]
 
-    init(_ arguments: Arguments) {
+    init(_ arguments: SimulateArguments) {
         self.arguments = arguments
         bugs = arguments.hasJudges || arguments.recipes != nil ? arguments.bugs : PlantedBug.consensus.map(\.rawValue)
     }
@@ -46,7 +46,7 @@ struct PlantedTable {
         return rows.allSatisfy { $0.found != nil }
     }
 
-    private static func find(_ bug: String, _ index: Int, _ arguments: Arguments) -> Row {
+    private static func find(_ bug: String, _ index: Int, _ arguments: SimulateArguments) -> Row {
         var arguments = arguments
         arguments.planted = bug
         if PlantedBug(rawValue: bug) == .handsOnGaps {

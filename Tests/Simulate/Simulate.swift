@@ -5,15 +5,15 @@ import Foundation
 @main
 struct Simulate {
     static func main() async {
-        let arguments: Arguments
+        let arguments: SimulateArguments
         do {
-            arguments = try Arguments(CommandLine.arguments.dropFirst())
+            arguments = try SimulateArguments(Array(CommandLine.arguments.dropFirst()))
         } catch {
-            FileHandle.standardError.write(Data("simulate: \(error.message)\n\n\(Arguments.help)\n".utf8))
+            FileHandle.standardError.write(Data("simulate: \(error)\n\n\(SimulateOption.help)\n".utf8))
             exit(2)
         }
         if arguments.wantsHelp {
-            print(Arguments.help)
+            print(SimulateOption.help)
         } else if arguments.hasOperator {
             exit(await OperatorCampaign(arguments: arguments).run() ? 0 : 1)
         } else if !arguments.explored.isEmpty {
@@ -29,7 +29,7 @@ struct Simulate {
     }
 
     /// Runs one seed and prints what happened.
-    private static func replay(_ seed: UInt64, _ arguments: Arguments) -> Bool {
+    private static func replay(_ seed: UInt64, _ arguments: SimulateArguments) -> Bool {
         var isKept = true
         for profile in arguments.profiles {
             let report = arguments.traced(profile)(seed, true)

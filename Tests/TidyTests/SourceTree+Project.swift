@@ -15,7 +15,7 @@ extension SourceTree {
 
     static let pureModules = [
         "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveStorage", "ConclaveSession",
-        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup",
+        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup", "ConclaveArguments",
     ]
 }
 

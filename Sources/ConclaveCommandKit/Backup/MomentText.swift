@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveBackup
 import ConclaveCore
 import ConclaveStorage
@@ -98,6 +99,6 @@ package enum MomentText {
             text += number
             text += units[unit] ?? (unit.last == "s" ? units[unit.dropLast()] : nil) ?? unit
         }
-        return DurationText.parse(text)
+        return WrittenDuration.parse(text)
     }
 }

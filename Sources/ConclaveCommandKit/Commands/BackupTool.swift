@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveBackup
 import ConclaveClient
 import ConclaveCore

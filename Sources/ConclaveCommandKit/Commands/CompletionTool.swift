@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// `conclave completion`: what shells need to complete the commands of this tool.
 package enum CompletionTool: ToolCommand {
     package static let specification = CommandSpecification(

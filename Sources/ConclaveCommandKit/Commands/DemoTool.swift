@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveCore
 
 /// `conclave demo`: three servers, clients and the recipes at work, in one process.

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveServer
 
 /// `conclave keys`: every key of a server's configuration file.

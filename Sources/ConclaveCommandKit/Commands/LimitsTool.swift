@@ -1,4 +1,5 @@
 import ConclaveAdmin
+import ConclaveArguments
 import ConclaveCore
 import Recipes
 

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 import Recipes

@@ -1,4 +1,5 @@
 import ConclaveAdmin
+import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 import ConclaveSession

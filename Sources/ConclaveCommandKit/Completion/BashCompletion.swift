@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// The script for bash, from version 3.2 on, with and without the package `bash-completion`.
 struct BashCompletion: PosixCompletion {
     let tool: String

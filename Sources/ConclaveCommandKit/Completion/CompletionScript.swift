@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// The scripts that tell shells what to offer when the user presses Tab, made from the tables of which the help is made.
 ///
 /// Every script finds out the same of the line before the cursor: the command, its action (the first argument), and whether

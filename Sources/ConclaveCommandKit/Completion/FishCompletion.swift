@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// The script for fish: a `complete` for each command, action and option, with the condition under which it counts.
 struct FishCompletion {
     let tool: String

@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// What the scripts for bash and zsh have in common: both look up words with `case`.
 protocol PosixCompletion {
     var commands: [CommandSpecification] { get }

@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// The script for zsh: sourced after `compinit`, or as a file `_conclave` in a folder of `$fpath`.
 struct ZshCompletion: PosixCompletion {
     let tool: String

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import Synchronization
 
 /// What the demonstration tells, line by line, and what it claims.

@@ -1,10 +1,5 @@
-import ConclaveCore
-
-/// Times as people write and read them.
+/// Times as people read them.
 package enum DurationText {
-    /// See `WrittenDuration`.
-    package static func parse(_ text: String) -> Duration? { WrittenDuration.parse(text) }
-
     /// With three significant digits: `870 µs`, `12.3 ms`, `4.21 s`; from a minute on `3 min 20 s`, `2 h 5 min`, `4 d 3
     /// h`.
     package static func format(_ duration: Duration) -> String {

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveCore
 
 /// Transactions as lines and as JSON.

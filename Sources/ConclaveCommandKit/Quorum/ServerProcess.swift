@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveSystem
 import Synchronization
 

@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveCore
 
 /// Access control lists as people write them: `world:anyone:cdrwa,digest:user:hash:r`.

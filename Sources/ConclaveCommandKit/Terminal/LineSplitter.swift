@@ -1,3 +1,5 @@
+import ConclaveArguments
+
 /// Cuts input into lines, as Unix and Windows save them: with LF or CRLF, in UTF-8 with or without a byte order mark, or in
 /// UTF-16 with one. Lines are ``ByteText``, so other encodings pass unchanged.
 package struct LineSplitter: Sendable {

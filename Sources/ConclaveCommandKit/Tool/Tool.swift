@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveCore
 import ConclaveSystem
 
@@ -63,7 +64,7 @@ package struct Tool: Sendable {
         let name = command.specification.name
         command.prepare(words, context)
         do {
-            let arguments = try ArgumentParser(command.specification).parse(words)
+            let arguments = try Self.parser(for: command.specification).parse(words)
             if arguments.has(.help) {
                 context.console.write(text(command.specification))
                 return ExitCode.success
@@ -155,5 +156,10 @@ package struct Tool: Sendable {
     private func text(_ specification: CommandSpecification) -> String {
         HelpText.command(
             specification, tool: Self.name, style: context.console.style, width: min(110, context.console.width))
+    }
+
+    /// The parser of a command's arguments. It looks for programs along this process's `PATH`.
+    package static func parser(for command: CommandSpecification) -> ArgumentParser {
+        ArgumentParser(command, isProgram: ProgramPath.exists)
     }
 }

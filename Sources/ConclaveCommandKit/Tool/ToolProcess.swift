@@ -1,3 +1,4 @@
+import ConclaveArguments
 import ConclaveSystem
 
 #if canImport(Glibc)

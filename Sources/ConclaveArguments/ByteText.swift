@@ -28,7 +28,7 @@ package enum ByteText {
         isEscaped(text) ? String(decoding: bytes(text), as: UTF8.self) : text
     }
 
-    static func isUTF8(_ text: String) -> Bool { String(validating: bytes(text), as: UTF8.self) != nil }
+    package static func isUTF8(_ text: String) -> Bool { String(validating: bytes(text), as: UTF8.self) != nil }
 
     private static func plain(_ bytes: some Collection<UInt8>) -> String? {
         String(validating: bytes, as: UTF8.self).flatMap { isEscaped($0) ? nil : $0 }

@@ -5,8 +5,14 @@ import ConclaveCore
 /// Options are written `--name value`, `--name=value`, `-n value` or `-n=value`; switches take no value.
 package struct ArgumentParser: Sendable {
     private let command: CommandSpecification
+    private let isProgram: @Sendable ([UInt8]) -> Bool
 
-    package init(_ command: CommandSpecification) { self.command = command }
+    /// - Parameter isProgram: tells whether a word names a program. The parser uses it to notice that an argument is
+    ///   missing before `--`.
+    package init(_ command: CommandSpecification, isProgram: @escaping @Sendable ([UInt8]) -> Bool = { _ in false }) {
+        self.command = command
+        self.isProgram = isProgram
+    }
 
     /// - Parameter words: as ``ByteText``.
     package func parse(_ words: [String]) throws(UsageError) -> Arguments {
@@ -25,7 +31,7 @@ package struct ArgumentParser: Sendable {
                 break
             }
             try takeOption(word, &rest, into: &arguments)
-            // Whoever asks for help is not told about what else is wrong.
+            // A request for help succeeds even if the rest of the line is wrong.
             if arguments.has(.help) { return arguments }
         }
         let action = command.actions.first { $0.name == arguments.positional.first }
@@ -40,7 +46,7 @@ package struct ArgumentParser: Sendable {
 
     /// Checks words that stand before the name of the command.
     /// - Returns: `false` if they are not only options, or the last one lacks its value.
-    func takes(leading words: [String]) throws(UsageError) -> Bool {
+    package func takes(leading words: [String]) throws(UsageError) -> Bool {
         var (arguments, rest) = (Arguments(), (words + [command.name])[...])
         while rest.count > 1, let word = rest.popFirst() {
             guard Self.isOption(word) else { return false }
@@ -49,7 +55,7 @@ package struct ArgumentParser: Sendable {
         return rest.count == 1
     }
 
-    static func isOption(_ word: String) -> Bool { word.hasPrefix("-") && word != "-" && Int(word) == nil }
+    package static func isOption(_ word: String) -> Bool { word.hasPrefix("-") && word != "-" && Int(word) == nil }
 
     /// Takes what stands behind `--`.
     private func take(
@@ -58,7 +64,7 @@ package struct ArgumentParser: Sendable {
         let own = arguments.positional.count - 1
         if let action, let needed = action.argumentsBeforeCommand {
             // Released scripts may have all arguments behind it. A program there means that one is missing.
-            if own < needed, let first = words.first, ProgramPath.exists(ByteText.bytes(first)) {
+            if own < needed, let first = words.first, isProgram(ByteText.bytes(first)) {
                 throw UsageError("too few arguments before --; expected: \(action.call)")
             }
             arguments.append(words)
@@ -84,6 +90,8 @@ package struct ArgumentParser: Sendable {
         }
         if parts.count == 2 {
             arguments.append(parts[1], to: option)
+        } else if option.isValueOptional, rest.first.map(Self.isOption) ?? true {
+            arguments.append("", to: option)
         } else if let value = rest.popFirst(), value != "--" {
             arguments.append(value, to: option)
         } else {

@@ -1,10 +1,12 @@
+import ConclaveCore
+
 /// A command line, divided.
 package struct Arguments: Equatable, Sendable {
     /// The values of every option that was given, by its long name; empty texts for switches.
     private var values: [String: [String]] = [:]
     package private(set) var positional: [String] = []
     /// The same as ``ByteText``, which the values of options are too.
-    private(set) var exactPositional: [String] = []
+    package private(set) var exactPositional: [String] = []
     /// The command to run, where there is one.
     package internal(set) var command: [String]?
 
@@ -24,7 +26,7 @@ package struct Arguments: Equatable, Sendable {
     package func bytes(at index: Int) -> [UInt8] { ByteText.bytes(exactPositional[index]) }
 
     /// The names of what has to be text and is no UTF-8.
-    func garbled(for command: CommandSpecification) -> [String] {
+    package func garbled(for command: CommandSpecification) -> [String] {
         let isNameOfFile = command.offers == .files || command.offers == .directories
         return command.options.filter { !$0.takesBytes && values[$0.name]?.allSatisfy(ByteText.isUTF8) == false }
             .map { "the value of \($0.name)" }
@@ -40,17 +42,27 @@ package struct Arguments: Equatable, Sendable {
         return value
     }
 
-    /// A time, see ``DurationText/parse(_:)``.
+    /// A number that may have a fraction.
+    package func number(_ option: OptionSpecification, in range: ClosedRange<Double>) throws(UsageError) -> Double? {
+        guard let text = text(option) else { return nil }
+        guard let value = Double(text), range.contains(value) else {
+            let bounds = [range.lowerBound, range.upperBound].map { Int(exactly: $0)?.description ?? $0.description }
+            throw UsageError("\(option.name) must be a number from \(bounds[0]) to \(bounds[1]), not \"\(text)\"")
+        }
+        return value
+    }
+
+    /// A time in one of the forms that `WrittenDuration` reads.
     package func duration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
         guard let text = text(option) else { return nil }
-        guard let duration = DurationText.parse(text) else {
+        guard let duration = WrittenDuration.parse(text) else {
             throw UsageError("\(option.name) must be a time such as 500ms, 5s, 1m30s or 2h, not \"\(text)\"")
         }
         return duration
     }
 
-    /// The same where no time at all would make every try fail.
-    func positiveDuration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
+    /// A time above zero, for options with which zero would make every attempt fail.
+    package func positiveDuration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
         let duration = try duration(option)
         guard duration != .zero else {
             throw UsageError("\(option.name) must be more than 0; leave it out for no limit")

@@ -6,6 +6,8 @@ package struct OptionSpecification: Hashable, Sendable {
     package let short: String?
     /// What the value is called in the help; `nil` for a switch.
     package let value: String?
+    /// Whether the value may be left out. It is then the empty text.
+    package let isValueOptional: Bool
     package let help: String
     /// Whether it may be given more than once.
     package let repeats: Bool
@@ -20,9 +22,10 @@ package struct OptionSpecification: Hashable, Sendable {
     private static let shortNames = ["--count": "-n", "--quiet": "-q", "--timeout": "-t", "--verbose": "-v"]
 
     package init(
-        _ name: String, short: String? = nil, value: String? = nil, repeats: Bool = false, offers: Offer = .nothing,
-        help: String
+        _ name: String, short: String? = nil, value: String? = nil, isValueOptional: Bool = false,
+        repeats: Bool = false, offers: Offer = .nothing, help: String
     ) {
+        self.isValueOptional = isValueOptional
         self.name = name
         self.short = Self.shortNames[name] ?? short
         self.value = value
@@ -40,6 +43,7 @@ package struct OptionSpecification: Hashable, Sendable {
         _ name: String, short: String? = nil, value: String? = nil, repeats: Bool = false, offers: Offer = .nothing,
         takesBytes: Bool = false, for uses: KeyValuePairs<String, String>
     ) {
+        isValueOptional = false
         self.takesBytes = takesBytes
         self.name = name
         self.short = Self.shortNames[name] ?? short

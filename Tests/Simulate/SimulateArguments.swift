@@ -1,0 +1,239 @@
+import ClusterSimulation
+import ConclaveArguments
+import ConclaveSimulator
+import Foundation
+import RecipeSimulation
+
+/// What the command line asks for.
+struct SimulateArguments {
+    /// How many of each profile.
+    var seeds: UInt64 = 100
+    var first: UInt64 = 1
+    var servers: Int?
+    var observers: Int?
+    var jobs = ProcessInfo.processInfo.activeProcessorCount
+    /// Clients use these recipes; `nil`: they read and write nodes.
+    var recipes: [RecipeFamily]?
+    /// They live like services.
+    var isServices = false
+    /// An operator handles disks and lists.
+    var hasOperator = false
+    /// The name of the bug; which bugs there are depends on the clients.
+    var planted: String?
+    /// Servers have small limits, and clients try them.
+    var triesLimits = false
+    /// Clients move while they write, and count their requests anew.
+    var clientsMove = false
+    /// The ensemble grows and shrinks.
+    var resizes = false
+    /// Disks are damaged and replaced.
+    var damagesDisks = false
+    /// Every step is checked against the model of ZAB.
+    var checksSpecification = false
+    /// The simulator's own judges are on.
+    var hasJudges = true
+    /// What is explored breadth-first, in place of runs from seeds, and for how long.
+    var explored: [ExplorationBounds] = []
+    var seconds: UInt64 = 180
+    /// All bugs, one after another.
+    var wantsTable = false
+    var replay: UInt64?
+    var lines = 400
+    var profiles = FaultProfile.all
+    var wantsHelp = false
+
+    init(_ words: [String]) throws(UsageError) {
+        let given = try ArgumentParser(SimulateOption.command).parse(words)
+        wantsHelp = given.has(.help)
+        isServices = given.has(SimulateOption.services)
+        hasOperator = given.has(SimulateOption.withOperator)
+        clientsMove = given.has(SimulateOption.moves)
+        triesLimits = given.has(SimulateOption.limits)
+        resizes = given.has(SimulateOption.resize)
+        damagesDisks = given.has(SimulateOption.damage)
+        if let mode = given.text(SimulateOption.specification) {
+            guard mode.isEmpty || mode == "only" else { throw UsageError("--specification takes `only`, or no value") }
+            (checksSpecification, hasJudges) = (true, mode.isEmpty)
+        }
+        if let name = given.text(SimulateOption.planted) {
+            (wantsTable, planted, seeds) = (name.isEmpty, name.isEmpty ? nil : name, 400)
+        }
+        if let names = given.text(SimulateOption.recipes) { recipes = try Self.families(names) }
+        if isServices, recipes == nil { recipes = RecipeFamily.mixed }
+        if let names = given.text(SimulateOption.profile) { profiles = try Self.profiles(names) }
+        for text in given.texts(SimulateOption.explore) { explored += try Self.bounds(text) }
+
+        seeds = try given.integer(SimulateOption.seeds, in: 1...1 << 40).map(UInt64.init) ?? seeds
+        first = try given.integer(SimulateOption.first, in: 0...1 << 60).map(UInt64.init) ?? first
+        seconds = try given.integer(SimulateOption.seconds, in: 1...1 << 30).map(UInt64.init) ?? seconds
+        replay = try given.integer(SimulateOption.replay, in: 0...Int.max).map(UInt64.init)
+        servers = try given.integer(SimulateOption.servers, in: 1...63)
+        observers = try given.integer(SimulateOption.observers, in: 0...31)
+        jobs = try given.integer(SimulateOption.jobs, in: 1...255) ?? jobs
+        lines = try given.integer(SimulateOption.lines, in: 0...100_000_000) ?? lines
+        try refuseConflicts(among: SimulateOption.command.options.filter(given.has).map(\.name))
+    }
+
+    private func refuseConflicts(among options: [String]) throws(UsageError) {
+        if isServices, checksSpecification || triesLimits {
+            throw UsageError("--services goes with neither --specification nor --limits")
+        }
+        if clientsMove, recipes != nil || triesLimits || planted != nil || wantsTable || profiles.contains(.physics) {
+            throw UsageError("--moves goes with none of --recipes, --services, --limits, --planted and physics")
+        }
+        if let planted, !bugs.contains(planted) { throw UsageError("no bug is called \(planted)") }
+        let others = options.filter { !["--explore", "--seconds", "--planted", "--help"].contains($0) }
+        if !explored.isEmpty, wantsTable || !others.isEmpty {
+            throw UsageError("--explore goes only with --seconds and --planted NAME")
+        }
+        let ofOperator = ["--operator", "--seeds", "--first", "--jobs", "--replay", "--lines", "--planted", "--help"]
+        if hasOperator, let other = options.first(where: { !ofOperator.contains($0) }) {
+            throw UsageError("--operator does not go with \(other)")
+        }
+        if profiles.contains(.physics),
+            recipes != nil || triesLimits || resizes || damagesDisks || servers ?? observers != nil
+        {
+            throw UsageError("the profile physics chooses its servers and clients itself")
+        }
+        if resizes, servers != nil || observers != nil { throw UsageError("--resize chooses the servers itself") }
+        if checksSpecification, resizes || damagesDisks {
+            throw UsageError("the specification knows neither changes of the ensemble nor damaged disks")
+        }
+        if checksSpecification, servers == 1, observers ?? 0 == 0 {
+            throw UsageError("the specification knows no server that stands alone")
+        }
+    }
+
+    /// The bugs that can be planted.
+    var bugs: [String] {
+        if hasOperator { return OperatorRun.Bug.allCases.map(\.rawValue) }
+        guard recipes != nil else { return PlantedBug.allCases.map(\.rawValue) }
+        return RecipeBug.allCases.filter { $0.isOfServices == isServices }.map(\.rawValue)
+    }
+
+    private static func families(_ text: String) throws(UsageError) -> [RecipeFamily] {
+        if text.isEmpty || text == "all" { return RecipeFamily.mixed }
+        var families: [RecipeFamily] = []
+        for name in text.split(separator: ",") {
+            guard let family = RecipeFamily(rawValue: String(name)) else {
+                throw UsageError("no recipe is called \(name)")
+            }
+            families.append(family)
+        }
+        guard !families.isEmpty else { throw UsageError("--recipes \(text): expected names") }
+        return families
+    }
+
+    private static func bounds(_ text: String) throws(UsageError) -> [ExplorationBounds] {
+        if text.isEmpty { return ExplorationBounds.ladder }
+        guard let bounds = ExplorationBounds(text) else { throw UsageError("--explore \(text): expected bounds") }
+        return [bounds]
+    }
+
+    private static func profiles(_ text: String) throws(UsageError) -> [FaultProfile] {
+        if text == "all" { return FaultProfile.all }
+        if text == "faults" { return FaultProfile.all.filter { !$0.kinds.isEmpty } }
+        var profiles: [FaultProfile] = []
+        for name in text.split(separator: ",") {
+            guard let profile = FaultProfile.named(String(name)) else {
+                throw UsageError("no profile is called \(name)")
+            }
+            profiles.append(profile)
+        }
+        guard !profiles.isEmpty else { throw UsageError("--profile \(text): expected names") }
+        return profiles
+    }
+
+    /// What runs one seed.
+    func runner(_ profile: FaultProfile) -> @Sendable (UInt64) -> RunReport {
+        let run = traced(profile)
+        return { run($0, false) }
+    }
+
+    /// The same, keeping the trace or not.
+    func traced(_ profile: FaultProfile) -> @Sendable (UInt64, Bool) -> RunReport {
+        let lines = lines
+        if clientsMove {
+            let sweep = MovingSweep(profile, servers: checked(.init()), clients: (), options: options(profile))
+            return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
+        }
+        guard let recipes else {
+            let sweep = clusters(profile)
+            return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
+        }
+        let sweep = clusters(profile, using: recipes)
+        return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
+    }
+
+    private func clusters(_ profile: FaultProfile, using recipes: [RecipeFamily]) -> RecipeSweep {
+        let bug = planted.flatMap(RecipeBug.init(rawValue:))
+        let recipes = isServices && recipes == RecipeFamily.mixed ? RecipeFamily.ofServices : recipes
+        // A bug is looked for where it can be made.
+        let possible = recipes.filter { bug?.families.contains($0) ?? true }
+        let families = possible.isEmpty ? recipes : possible
+        let options = options(profile)
+        if isServices { return .services(profile, families: families, planted: bug, options: options) }
+        return RecipeSweep(
+            profile, servers: checked(.init()), clients: .init(families: families, planted: bug)
+        ) { seed in
+            RecipeSweep.shortened(options(seed))
+        }
+    }
+
+    private func clusters(_ profile: FaultProfile) -> ClusterSweep {
+        let bug = planted.flatMap(PlantedBug.init(rawValue:))
+        // That bug shows only there.
+        let triesLimits = triesLimits || bug == .takesShorterPackets
+        return ClusterSweep(
+            profile, servers: checked(.init(planted: bug, triesLimits: triesLimits)),
+            clients: .init(planted: bug, triesLimits: triesLimits), options: options(profile))
+    }
+
+    private func checked(_ setup: ReplicaServer.Setup) -> ReplicaServer.Setup {
+        var setup = setup
+        setup.checksSpecification = checksSpecification
+        return setup
+    }
+
+    private func options(_ profile: FaultProfile) -> @Sendable (UInt64) -> SimulationOptions {
+        let (servers, observers, hasJudges) = (servers, observers, hasJudges)
+        // That bug shows only there.
+        let (resizes, damagesDisks) = (resizes, damagesDisks || planted == PlantedBug.votesWithEmptyDisk.rawValue)
+        return { [isServices] seed in
+            var options: SimulationOptions = isServices ? .ofService(seed: seed) : .drawn(seed: seed)
+            if profile == .physics { options = .withPhysics(seed: seed) }
+            options.hasJudges = hasJudges
+            options.damagesDisks = damagesDisks
+            if resizes { options.resize() }
+            if let servers {
+                options.servers = servers
+                options.observers = 0
+            }
+            if let observers {
+                options.servers += observers - options.observers
+                options.observers = observers
+            }
+            return options
+        }
+    }
+
+    /// What replays a seed.
+    func replayCommand(_ seed: UInt64, _ profile: FaultProfile) -> String {
+        var command = "swift run -c release simulate --replay \(seed) --profile \(profile.name)"
+        if let servers { command += " --servers \(servers)" }
+        if let observers { command += " --observers \(observers)" }
+        if let recipes { command += " --recipes \(Self.names(recipes))" }
+        if isServices { command += " --services" }
+        if resizes { command += " --resize" }
+        if damagesDisks { command += " --damage" }
+        if clientsMove { command += " --moves" }
+        if triesLimits { command += " --limits" }
+        if checksSpecification { command += hasJudges ? " --specification" : " --specification only" }
+        if let planted { command += " --planted \(planted)" }
+        return command
+    }
+
+    private static func names(_ families: [RecipeFamily]) -> String {
+        families == RecipeFamily.mixed ? "all" : families.map(\.rawValue).joined(separator: ",")
+    }
+}

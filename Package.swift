@@ -87,17 +87,16 @@ let package = Package(
             name: "ConclaveAdmin",
             dependencies: [
                 "CConclaveConsole", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus",
-                "ConclaveReplica",
-                "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
-                "RecipeLayouts",
+                "ConclaveReplica", "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity",
+                "ConclaveTLS", "RecipeLayouts",
             ],
             swiftSettings: strict),
         .target(
             name: "ConclaveServer",
             dependencies: [
                 "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
-                "ConclaveStorage",
-                "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
+                "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
+                "ConclaveKerberos",
             ],
             swiftSettings: strict),
 
@@ -115,10 +114,7 @@ let package = Package(
             name: "ConclaveCommandKit",
             dependencies: [
                 "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts",
-                "ConclaveCore", "ConclaveWire",
-                "ConclaveStorage", "ConclaveSystem",
-                "ConclaveClient",
-                "ConclaveServer",
+                "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
             ],
             swiftSettings: strict),
@@ -155,8 +151,8 @@ let package = Package(
             name: "MicroBenchmarks",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore", "ConclaveWire",
-                "ConclaveTree", "ConclaveStorage",
-                "ConclaveConsensus", "ConclaveReplica", "ConclaveSession", "ConclaveClient", "Recipes",
+                "ConclaveTree", "ConclaveStorage", "ConclaveConsensus", "ConclaveReplica", "ConclaveSession",
+                "ConclaveClient", "Recipes",
             ],
             path: "Benchmarks/Micro", exclude: ["thresholds.txt"], swiftSettings: strict),
         .target(name: "CBenchmarkCounting", path: "Benchmarks/Counting"),
@@ -171,7 +167,16 @@ let package = Package(
             swiftSettings: strict),
         .target(name: "TestLanes", path: "Tests/TestLanes", swiftSettings: strict),
         .target(
-            name: "TestFixtures", dependencies: ["ConclaveServer", "ConclaveCommandKit"], path: "Tests/TestFixtures",
+            name: "TestFixtures",
+            dependencies: [
+                "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "TestLanes",
+            ], path: "Tests/TestFixtures",
+            swiftSettings: strict),
+        .target(
+            name: "TransportFixtures", dependencies: ["ConclaveTransport", "TestLanes"],
+            path: "Tests/TransportFixtures", swiftSettings: strict),
+        .target(
+            name: "ToolFixtures", dependencies: ["ConclaveCommandKit"], path: "Tests/ToolFixtures",
             swiftSettings: strict),
         .testTarget(name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], swiftSettings: strict),
         .testTarget(
@@ -196,9 +201,7 @@ let package = Package(
             name: "ConclaveReplicaTests",
             dependencies: [
                 "ConclaveBackup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
-                "ConclaveConsensus",
-                "ConclaveReplica", "ConclaveIdentity",
-                "ConclaveSimulator", "TestLanes",
+                "ConclaveConsensus", "ConclaveReplica", "ConclaveIdentity", "ConclaveSimulator", "TestLanes",
             ],
             swiftSettings: strict),
         .testTarget(
@@ -206,7 +209,7 @@ let package = Package(
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveTransportTests",
-            dependencies: ["ConclaveCore", "ConclaveSystem", "ConclaveTransport", "TestLanes"],
+            dependencies: ["TransportFixtures", "ConclaveCore", "ConclaveSystem", "ConclaveTransport", "TestLanes"],
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveClientTests",
@@ -218,29 +221,25 @@ let package = Package(
         .testTarget(
             name: "ConclaveServerTests",
             dependencies: [
-                "ConclaveCommandKit", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
-                "ConclaveConsensus",
-                "ConclaveReplica",
-                "ConclaveSystem",
-                "ConclaveTransport", "ConclaveClient", "ConclaveServer", "TestLanes", "ConclaveTree", "Recipes",
+                "TestFixtures", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus",
+                "ConclaveReplica", "ConclaveSystem", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
+                "TestLanes", "ConclaveTree", "Recipes",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "SecurityTests",
             dependencies: [
-                "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveIdentity", "ConclaveConsensus",
-                "ConclaveReplica",
-                "ConclaveSystem", "ConclaveTLS", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
-                "ConclaveCommandKit", "TestLanes", "TestFixtures", "ConclaveKerberos", "ConclaveTree",
+                "TransportFixtures", "ToolFixtures", "ConclaveAdmin", "ConclaveCore", "ConclaveWire",
+                "ConclaveIdentity", "ConclaveConsensus", "ConclaveReplica", "ConclaveSystem", "ConclaveTLS",
+                "ConclaveTransport", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "TestLanes",
+                "TestFixtures", "ConclaveKerberos", "ConclaveTree",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "RecipesTests",
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveClient",
-                "ConclaveServer",
-                "Recipes",
-                "TestLanes", "TestFixtures",
+                "ConclaveServer", "Recipes", "TestLanes", "TestFixtures",
             ],
             swiftSettings: strict),
         .testTarget(
@@ -258,10 +257,9 @@ let package = Package(
         .testTarget(
             name: "ConclaveCommandTests",
             dependencies: [
-                "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore", "ConclaveSystem",
-                "ConclaveClient", "ConclaveServer",
-                "ConclaveCommandKit", "Recipes",
-                "TestLanes", "TestFixtures",
+                "conclave", "ToolFixtures", "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore",
+                "ConclaveSystem", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "Recipes", "TestLanes",
+                "TestFixtures",
             ],
             swiftSettings: strict),
         .target(
@@ -276,8 +274,8 @@ let package = Package(
             name: "RecipeSimulation",
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveClient",
-                "Recipes",
-                "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator", "ClusterSimulation",
+                "Recipes", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator",
+                "ClusterSimulation",
             ],
             path: "Tests/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(
@@ -287,18 +285,15 @@ let package = Package(
         .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation",
-                "TestLanes",
+                "simulate", "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation",
+                "RecipeSimulation", "TestLanes",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "BenchmarkTests",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire",
-                "WireFixtures",
-                "ConclaveSystem",
-                "ConclaveServer",
-                "TestLanes",
+                "WireFixtures", "ConclaveSystem", "ConclaveServer", "TestLanes",
             ],
             swiftSettings: strict),
         .executableTarget(name: "type-sizes", path: "Tests/TypeSizes", swiftSettings: strict),

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveServer
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
 struct CallTests {
     @Test("Each call begins and ends once, with the error that it throws")
     func errors() async throws {
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
             let calls: [(String, () async throws -> Void)] = [
                 ("create", { try await client.create("/a", [1]) }), ("create", { try await client.create("/a") }),
@@ -41,7 +42,7 @@ struct CallTests {
 
     @Test("A call that is refused because of its arguments does not begin")
     func badArguments() async throws {
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
             let error = await LostConnectionTests.error { try await client.delete("no path") }
             #expect(error?.code == .badArguments)
@@ -53,7 +54,7 @@ struct CallTests {
     func interrupted() async throws {
         let server = try FakeServer()
         defer { server.stop() }
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         let (client, peer) = try await server.client { $0.instruments = recorder }
         let task = Task { await LostConnectionTests.error { _ = try await client.data(at: "/slow") } }
         _ = try await peer.request()
@@ -77,9 +78,9 @@ struct CallTests {
 
     @Test("A call begins in its caller's task, with the caller's task-local values")
     func taskLocals() async throws {
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
-            try await Recorder.$span.withValue("request 7") { _ = try await client.exists("/") }
+            try await ClientRecorder.$span.withValue("request 7") { _ = try await client.exists("/") }
             _ = try await client.exists("/")
             #expect(recorder.begun.values.map(\.span) == ["request 7", nil])
         }
@@ -89,7 +90,7 @@ struct CallTests {
 
     @Test("A step of a recipe runs within what the instruments put around it, and returns or throws as its work does")
     func steps() async throws {
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
             let step = RecipeStep(.wait, of: "lock", at: "/locks/a")
             let number = try await client.within(step) { () async throws(ZooKeeperError) -> Int in

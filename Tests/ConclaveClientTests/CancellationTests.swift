@@ -109,8 +109,8 @@ import Testing
         peer.reply(try await peer.request().xid, to: .addWatch)
         peer.event(.created, "/a")
         peer.event(.childrenChanged, "/a")
-        #expect(await seen.next().kind == .created)
-        #expect(await seen.next().kind == .childrenChanged)
+        #expect(try await seen.next().kind == .created)
+        #expect(try await seen.next().kind == .childrenChanged)
         reader.cancel()
         try await reader.value
         #expect(try await peer.request().body == .removeWatches(path: "/a", type: 3))

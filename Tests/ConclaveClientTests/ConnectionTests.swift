@@ -106,7 +106,7 @@ import Testing
         peer.pauseReading()
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<12 { group.addTask { try await client.setData(at: "/\(number)", to: data) } }
-            while client.driver.load.waiters < 12 { await Task.yield() }
+            try await until { client.driver.load.waiters >= 12 }
             peer.resumeReading()
             for _ in 0..<12 {
                 let (xid, body) = try await peer.request()
@@ -211,7 +211,7 @@ import Testing
         let chosen = options
         async let connecting = ZooKeeperClient.connect(
             to: poor.connectString + "," + rich.connectString, options: chosen)
-        let peer = await poor.connection()
+        let peer = try await poor.connection()
         #expect(try await peer.connectRequest().readOnly == true)
         peer.accept(readOnly: true)
         let client = try await connecting

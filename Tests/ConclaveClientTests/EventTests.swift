@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -13,7 +14,7 @@ struct EventTests {
     )
     func killedServer() async throws {
         let quorum = try await LocalQuorum.start(servers: 1)
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         let client = try await ZooKeeperClient.connect(to: quorum.connectString, options: recorder.options)
         let session = client.sessionID
         try await quorum.kill(1)
@@ -38,7 +39,7 @@ struct EventTests {
     @Test("A session that the server has ended is told as expired, and nothing follows")
     func expired() async throws {
         let server = try await ZooKeeperServer.startTemporary()
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
         #expect(await server.expire(client.sessionID) == true)
         await recorder.until(.expired)
@@ -53,7 +54,7 @@ struct EventTests {
     func wrongPassword() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let owner = try await ZooKeeperClient.connect(to: server.connectString)
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         var options = recorder.options
         options.resume = SessionTicket(session: owner.sessionID, password: [UInt8](repeating: 7, count: 16))
         let chosen = options
@@ -69,7 +70,7 @@ struct EventTests {
     @Test("Credentials that the server refuses end the client")
     func refusedCredentials() async throws {
         let server = try await ZooKeeperServer.startTemporary()
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
         let error = await LostConnectionTests.error {
             try await client.authenticate(Credential(scheme: "odd", secret: Array("hunter2".utf8)))
@@ -86,7 +87,7 @@ struct EventTests {
     @Test("Where nobody listens each attempt is told with its reason, then that no server could be reached")
     func unreachable() async throws {
         let port = try ReservedPort()
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         var options = recorder.options
         options.connectTimeout = .milliseconds(200)
         let chosen = options
@@ -104,7 +105,7 @@ struct EventTests {
     @Test("The hold window closes when no answer confirms the session, and opens with the next answer")
     func holdWindow() async throws {
         let server = try await ZooKeeperServer.startTemporary()
-        let recorder = Recorder()
+        let recorder = ClientRecorder()
         var options = recorder.options
         options.sessionTimeout = .seconds(30)
         // Closes half a second after each answered write; pings are rare.

@@ -54,8 +54,8 @@ final class FakeServer: Sendable {
     }
 
     /// The next connection, as it comes.
-    func connection() async -> FakePeer {
-        let peer = await peers.next()
+    func connection() async throws -> FakePeer {
+        let peer = try await peers.next()
         kept.withLock { $0.append(peer) }
         return peer
     }
@@ -64,7 +64,7 @@ final class FakeServer: Sendable {
     func session(
         timeout: Int32 = 30_000, _ session: SessionID = FakeServer.session
     ) async throws -> (peer: FakePeer, request: ConnectRequest) {
-        let peer = await connection()
+        let peer = try await connection()
         let request = try await peer.connectRequest()
         peer.accept(timeout: timeout, session)
         return (peer, request)
@@ -115,7 +115,7 @@ final class FakePeer: Sendable {
     // MARK: From the client
 
     func frame() async throws -> [UInt8] {
-        guard let frame = await frames.next() else { throw Closed() }
+        guard let frame = try await frames.next() else { throw Closed() }
         return frame
     }
 

@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// Several instruments on one client.
-@Suite("Joined instruments")
+@Suite("Joined instruments", .live)
 struct JoinedInstrumentsTests {
     /// Notes what it hears, under a name.
     private struct Note: ClientInstruments {

@@ -11,13 +11,13 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         async let connecting = ZooKeeperClient.connect(to: server.connectString)
-        let first = await server.connection()
+        let first = try await server.connection()
         first.cut()
-        let second = await server.connection()
+        let second = try await server.connection()
         _ = try await second.connectRequest()
         second.send([0, 0, 0, 20, 1, 2])
         second.cut()
-        let third = await server.connection()
+        let third = try await server.connection()
         third.send([0xFF, 0xFF, 0xFF, 0xFF])
         _ = try await server.session()
         let client = try await connecting
@@ -99,7 +99,7 @@ import Testing
         async let fired = Self.error { _ = try await change.fired() }
         async let events = Self.error { for try await _ in persistent {} }
         peer.cut()
-        let next = await server.connection()
+        let next = try await server.connection()
         async let call = Self.error { _ = try await client.data(at: "/a") }
         #expect(try await next.connectRequest().session == FakeServer.session)
         next.expire()
@@ -187,7 +187,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let task = Task { await Self.error { _ = try await ZooKeeperClient.connect(to: server.connectString) } }
-        let peer = await server.connection()
+        let peer = try await server.connection()
         _ = try await peer.connectRequest()
         task.cancel()
         #expect(await task.value?.code == .cancelled)

@@ -1,9 +1,11 @@
 import ConclaveClient
 import ConclaveCore
+import TestFixtures
+import TestLanes
 import Testing
 
 /// Making and printing the values that a client is configured with.
-@Suite("Options and secrets")
+@Suite("Options and secrets", .live)
 struct OptionsTests {
     typealias Options = ZooKeeperClient.Options
 
@@ -28,7 +30,7 @@ struct OptionsTests {
             holdMargin: .seconds(3),
             maximumFrameBytes: 4_000, maximumAnswerBytes: 5_000, maximumUnreadEventBytes: 6_000,
             requestTimeout: .seconds(7), maximumPendingRequests: 8,
-            resume: SessionTicket(session: .none, password: []), instruments: Recorder())
+            resume: SessionTicket(session: .none, password: []), instruments: ClientRecorder())
         // Released initialisers keep their signatures.
         options.sessionFile = "/run/shop/session"
         let (plain, chosen) = (Mirror(reflecting: Options()), Mirror(reflecting: options))

@@ -111,7 +111,7 @@ import Testing
         async let call = LostConnectionTests.error { _ = try await Self.create(client) }
         _ = try await first.request()
         first.cut()
-        let second = await server.connection()
+        let second = try await server.connection()
         _ = try await second.connectRequest()
         second.expire()
         #expect(await call?.code == .sessionExpired)

@@ -5,9 +5,9 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// A server with an admin port, its own folder for logs, a client, and room for a backup.
 private struct Scene {
@@ -108,9 +108,7 @@ struct BackupMishapTests {
         try await Scene.with { scene in
             let follower = ToolFixture()
             async let ended = follower.run("backup", scene.file, scene.backup, "--follow")
-            while !Task.isCancelled, !follower.output.text.contains("following"), follower.errors.text.isEmpty {
-                await Task.yield()
-            }
+            try await until { follower.output.text.contains("following") || !follower.errors.text.isEmpty }
             try scene.becomeMember()
             let zxid = try await scene.client.create("/since").stat.czxid
             while !Task.isCancelled, try Backup.newestMoment(at: scene.backup)?.zxid.rawValue ?? 0 <= zxid.rawValue {
@@ -133,7 +131,7 @@ struct BackupMishapTests {
             #expect(await scene.tool.run("backup", scene.file, scene.backup).status == 0)
             #expect(await check("1h") == 0)
             let time = try #require(try Backup.newestMoment(at: scene.backup)).milliseconds
-            while SystemClock.wallTime().milliseconds < time + 2 { await Task.yield() }
+            try await until { SystemClock.wallTime().milliseconds >= time + 2 }
             #expect(await check("1ms") == 1)
             #expect(await scene.tool.run("backup", "--status", scene.backup).output.contains("last restorable moment"))
             #expect(await scene.tool.run("backup", scene.file, scene.folder + "/unsure", "--offline").status == 0)

@@ -6,6 +6,7 @@ import ConclaveServer
 import ConclaveSystem
 import Foundation
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

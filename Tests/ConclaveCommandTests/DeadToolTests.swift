@@ -4,10 +4,11 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("The session of a tool that is killed, with real processes", .live, .enabled(if: isLinux))
+@Suite("The session of a tool that is killed, with real processes", .live, .runs(.conclave), .enabled(if: isLinux))
 struct DeadToolTests {
     /// A tool whose job runs. Its session takes 40 s to expire.
     private struct Holder {
@@ -20,16 +21,16 @@ struct DeadToolTests {
             defer { mark.remove() }
             let job = "\(script) echo $PPID > '\(mark.path)'; exec sleep 60"
             tool = try ChildProcess(
-                [try #require(ToolFixture.executable)] + words + ["--session-timeout", "40s", "--", "sh", "-c", job],
+                [ToolFixture.executable] + words + ["--session-timeout", "40s", "--", "sh", "-c", job],
                 environment: ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil], ownGroup: true)
-            guardian = await mark.number()
+            guardian = try await mark.number()
         }
 
         /// Returns when the guard has done all that it will ever do.
-        func kill() async {
+        func kill() async throws {
             tool.signal(.kill)
             _ = await tool.wait()
-            while isRunning(guardian) { await Task.yield() }
+            try await until { !isRunning(guardian) }
         }
     }
 
@@ -67,7 +68,7 @@ struct DeadToolTests {
             }
             let holder = try await Holder(server, words)
             #expect(try await held(server) > 0)
-            await holder.kill()
+            try await holder.kill()
             #expect(try await held(server) == 0)
         }
     }
@@ -80,12 +81,12 @@ struct DeadToolTests {
             let child =
                 "(trap \"\(asked.command)\" TERM; \(started.command) until test -e \(finished.path); do sleep 0.01; done) &"
             let holder = try await Holder(server, ["lock", "/h", "--grace", "1h"], script: child)
-            await started.wait()
+            try await started.wait()
             holder.tool.signal(.kill)
-            await asked.wait()
+            try await asked.wait()
             #expect(try await held(server) == 1)
             finished.set()
-            await holder.kill()
+            try await holder.kill()
             #expect(try await held(server) == 0)
         }
     }
@@ -96,18 +97,15 @@ struct DeadToolTests {
             let mark = StartMark()
             defer { mark.remove() }
             let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > '\(mark.path)';")
-            let command = await mark.number()
+            let command = try await mark.number()
             holder.tool.signal(.stop)
-            while (try? String(contentsOfFile: "/proc/\(holder.tool.processID)/stat", encoding: .utf8))?.contains(
-                ") T ")
-                == false
-            {
-                await Task.yield()
+            try await until {
+                try String(contentsOfFile: "/proc/\(holder.tool.processID)/stat", encoding: .utf8).contains(") T ")
             }
             kill(command, SIGKILL)
-            while Self.isRunning(command) { await Task.yield() }
+            try await until { !Self.isRunning(command) }
             #expect(try await held(server) == 1)
-            await holder.kill()
+            try await holder.kill()
             #expect(try await held(server) == 0)
         }
     }
@@ -119,9 +117,9 @@ struct DeadToolTests {
             defer { mark.remove() }
             let script = "setsid sh -c 'echo $$ > \(mark.path); exec sleep 60' &"
             let holder = try await Holder(server, ["lock", "/h"], script: script)
-            let daemon = await mark.number()
+            let daemon = try await mark.number()
             defer { kill(daemon, SIGKILL) }
-            await holder.kill()
+            try await holder.kill()
             #expect(try await held(server) == 1)
         }
     }
@@ -141,6 +139,6 @@ struct DeadToolTests {
         let server = try await ZooKeeperServer.startTemporary()
         let holder = try await Holder(server, ["lock", "/h"])
         await server.stop()
-        await holder.kill()
+        try await holder.kill()
     }
 }

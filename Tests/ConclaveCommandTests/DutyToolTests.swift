@@ -1,11 +1,12 @@
 import ConclaveCommandKit
 import ConclaveServer
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
 /// `schedule` and `agree` against a server, as scripts see them.
-@Suite("Tools for schedules and agreements, end to end", .live)
+@Suite("Tools for schedules and agreements, end to end", .live, .runs(.conclave))
 struct DutyToolTests {
     @Test("A schedule goes on after a failure; a signal interrupts the run and ends the tool; inspect shows both")
     func schedule() async throws {
@@ -17,7 +18,7 @@ struct DutyToolTests {
             let running = Task {
                 await tool.run("schedule", "@every 10ms", "/job", "-q", "--", "sh", "-c", script, mark.path)
             }
-            await mark.lines(2)
+            try await mark.lines(2)
             tool.interrupts.deliver(15)
             #expect(await running.value == .init(status: 143, output: "", errors: "conclave: sh ended with status 3\n"))
             let other = ToolFixture(server: server.connectString)

@@ -5,9 +5,10 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// Queues and barriers on the command line.
-@Suite("Tools: queues and barriers", .live)
+@Suite("Tools: queues and barriers", .live, .runs(.conclave))
 struct GatheringToolTests {
     @Test("Items are put, listed, counted and taken")
     func queue() async throws {
@@ -63,11 +64,11 @@ struct GatheringToolTests {
         let command = ["--session-timeout", "1s", "--", "sh", "-c", "test -n \"$CONCLAVE_ITEM\""]
         async let consumed = consumer.run(["queue", "consume", "/q", "--count", "2"] + command)
         async let watched = watcher.run("config", "watch", "/c", "--count", "2", "--session-timeout", "1s")
-        while await tool.run("queue", "size", "/q").output != "0\n" {}
-        while !watcher.output.text.contains("one") { await Task.yield() }
+        try await until { await tool.run("queue", "size", "/q").output == "0\n" }
+        try await until { watcher.output.text.contains("one") }
         await first.stop()
         for waiting in [consumer, watcher] {
-            while !waiting.errors.text.contains("resuming when a server is reachable") { await Task.yield() }
+            try await until { waiting.errors.text.contains("resuming when a server is reachable") }
         }
         let second = try await ZooKeeperServer.start(configuration)
         #expect(await tool.run("queue", "put", "/q", "two").status == 0)
@@ -103,7 +104,7 @@ struct GatheringToolTests {
             #expect(await tool.run("queue", "put", "/q/i", "it").status == 0)
             let consumer = ToolFixture(server: server.connectString)
             async let consuming = consumer.run("queue", "consume", "/q/i", "--identity", "me", "--", "sleep", "600")
-            while await !tool.run("queue", "list", "/q/i").output.contains("with me") {}
+            try await until { await tool.run("queue", "list", "/q/i").output.contains("with me") }
             consumer.interrupts.deliver(15)
             #expect(await consuming.status == 143)
             let list = await tool.run("queue", "list", "/q/i").output

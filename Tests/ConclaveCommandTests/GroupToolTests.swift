@@ -6,22 +6,20 @@ import Recipes
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// `members`, `progress` and `commands` against a server, as scripts see them.
 @Suite("Tools for groups, end to end", .live)
 struct GroupToolTests {
     /// Waits until a tool that runs has written so many lines.
-    static func lines(_ tool: ToolFixture, _ count: Int) async -> [String] {
-        while true {
-            let lines = tool.output.text.split(separator: "\n").map(String.init)
-            if lines.count >= count || Task.isCancelled { return lines }
-            await Task.yield()
-        }
+    static func lines(_ tool: ToolFixture, _ count: Int) async throws -> [String] {
+        try await until { tool.output.text.split(separator: "\n").count >= count }
+        return tool.output.text.split(separator: "\n").map(String.init)
     }
 
     @Test("Members join until they are asked to end; list, watch and health see them")
     func members() async throws {
-        try await withServer { server in
+        try await withServer { server throws in
             let tool = ToolFixture(server: server.connectString)
             #expect(await tool.run("members", "list", "/g") == .init(status: 0, output: "", errors: ""))
             let watcher = ToolFixture(server: server.connectString)
@@ -30,8 +28,8 @@ struct GroupToolTests {
             let joining = Task {
                 await joiner.run("members", "join", "/g", "a", "--payload", "hello", "--beat", "50ms")
             }
-            #expect(await Self.lines(joiner, 1) == ["joined /g/a"])
-            #expect(await Self.lines(watcher, 1) == ["joined a \"hello\""])
+            #expect(try await Self.lines(joiner, 1) == ["joined /g/a"])
+            #expect(try await Self.lines(watcher, 1) == ["joined a \"hello\""])
             #expect(await tool.run("members", "list", "/g").output.contains("hello"))
             let json = await tool.run("members", "list", "/g", "--json").output
             #expect(json.hasPrefix(#"{"name":"a","identity":"a","payload":"hello","session":"0x"#))
@@ -73,7 +71,7 @@ struct GroupToolTests {
             let follower = ToolFixture(server: server.connectString)
             let following = Task { await follower.run("commands", "follow", "/c", "a", "--oldest", "--count", "2") }
             #expect(await tool.run("commands", "publish", "/c", "one").output == "0\n")
-            _ = await Self.lines(follower, 1)
+            _ = try await Self.lines(follower, 1)
             let done = await tool.run("commands", "publish", "/c", "two", "--wait")
             #expect(done == .init(status: 0, output: "1\n", errors: ""))
             #expect(await following.value == .init(status: 0, output: "one\ntwo\n", errors: ""))

@@ -3,10 +3,11 @@ import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Semaphores, revocation and lock-delay from the command line", .live)
+@Suite("Semaphores, revocation and lock-delay from the command line", .live, .runs(.conclave))
 struct HoldToolTests {
     @Test("A command runs with a lease; who gets none is told how many are out")
     func semaphore() async throws {
@@ -66,7 +67,7 @@ struct HoldToolTests {
                 let running = Task {
                     await tool.run(words + ["--revocable", "--identity", "me", "--", "sh", "-c", script])
                 }
-                await started.wait()
+                try await started.wait()
                 let other = ToolFixture(server: server.connectString)
                 #expect(await other.run("revoke", words[1]) == .init(status: 0, output: "asked me\n", errors: ""))
                 let result = await running.value

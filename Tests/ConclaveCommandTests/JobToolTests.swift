@@ -5,18 +5,19 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
 /// Commands that run others, as processes of their own: what becomes of a job when somebody is killed, and how the tool
 /// ends.
-@Suite("Jobs and signals, with real processes", .live)
+@Suite("Jobs and signals, with real processes", .live, .runs(.conclave))
 struct JobToolTests {
     /// Starts the tool in a group of its own.
     private func start(
         _ server: ZooKeeperServer, _ words: [String], by starter: [String] = [], _ environment: [String: String] = [:]
     ) throws -> ChildProcess {
-        let tool = try #require(ToolFixture.executable)
+        let tool = ToolFixture.executable
         var variables: [String: String?] = ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil]
         for (name, value) in environment { variables[name] = value }
         return try ChildProcess(starter + [tool] + words, environment: variables, ownGroup: true)
@@ -142,7 +143,7 @@ struct JobToolTests {
         let script = "trap \"\(ending) exit 0\" TERM; \(started.command) while :; do sleep 0.01; done"
         let options = ["--session-timeout", "6s", "--grace", "1h"] + (delay == "0" ? [] : ["--lock-delay", delay])
         let tool = try start(server, ["lock", "/l"] + options + ["--", "sh", "-c", script])
-        await started.wait()
+        try await started.wait()
         await server.stop()
         #expect(await tool.wait() == .exited(code: 5))
         #expect(FileManager.default.fileExists(atPath: finished.path) == (delay != "0"))
@@ -160,7 +161,7 @@ struct JobToolTests {
             let child =
                 "trap 'while ! test -e \(finished.path); do sleep 0.01; done; exit' TERM; \(started.command) while :; do sleep 0.01; done"
             let tool = try start(server, ["lock", "/l", "--", "sh", "-c", "sh -c \"$0\"; echo no", child])
-            await started.wait()
+            try await started.wait()
             tool.signal(.terminate)
             let client = try await ZooKeeperClient.connect(to: server.connectString)
             let other = ToolFixture(server: server.connectString)
@@ -199,7 +200,7 @@ struct JobToolTests {
                 "kill -HUP $$; \(started.command) while ! test -e \(finished.path); do sleep 0.01; done; exit 7"
             let tool = try start(
                 server, ["lock", "/l", "--", "sh", "-c", script], by: ["sh", "-c", "trap '' HUP; exec \"$@\"", "sh"])
-            await started.wait()
+            try await started.wait()
             tool.signal(.hangUp)
             finished.set()
             #expect(await tool.wait() == .exited(code: 7))
@@ -210,7 +211,7 @@ struct JobToolTests {
     @Test("Ctrl-C ends the loop around the tool, as it does without the tool")
     func keys() async throws {
         try await withServer { server in
-            let tool = try #require(ToolFixture.executable)
+            let tool = ToolFixture.executable
             let log = StartMark()
             defer { log.remove() }
             let script = """
@@ -219,9 +220,9 @@ struct JobToolTests {
                 """
             let terminal = try TerminalSession(
                 ["bash", "-c", script], environment: ["CONCLAVE_SERVER": server.connectString, "PATH": "/usr/bin:/bin"])
-            #expect(await log.number() == 1)
+            #expect(try await log.number() == 1)
             terminal.type(3)
-            #expect(await terminal.ending() == .signalled(.interrupt))
+            #expect(try await terminal.ending() == .signalled(.interrupt))
             #expect(try String(contentsOfFile: log.path, encoding: .utf8) == "1\n")
         }
     }
@@ -229,20 +230,20 @@ struct JobToolTests {
 
     @Test("Work whose progress is shown goes on without a server")
     func progress() async throws {
-        let tool = try #require(ToolFixture.executable)
+        let tool = ToolFixture.executable
         let finished = StartMark()
         defer { finished.remove() }
         // More than a pipe holds, so that the work waits for its reader. Nobody listens on port 1 of loopback.
         let script = "(seq 100000 && \(finished.command) true) | '\(tool)' progress report -s 127.0.0.1:1 /p a"
         let shell = try ChildProcess(["sh", "-c", script], ownGroup: true)
         #expect(await shell.wait() == .exited(code: 3))
-        await finished.wait()
+        try await finished.wait()
     }
 
     @Test("Arguments and variables reach the command byte by byte", .enabled(if: isLinux))
     func bytes() async throws {
         try await withServer { server in
-            let tool = try #require(ToolFixture.executable)
+            let tool = ToolFixture.executable
             let check = #"test "$(printf %s "$0$V" | od -An -tx1)" = " 63 61 66 e9 ff""#
             let script =
                 "V=$(printf '\\377'); export V; exec '\(tool)' lock /l -- sh -c '\(check)' \"$(printf 'caf\\351')\""

@@ -6,6 +6,7 @@ import Recipes
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// A server with a user's client and a mirror's.
 private struct Site {
@@ -23,9 +24,9 @@ private struct Site {
         }
     }
 
-    func cut() async {
+    func cut() async throws {
         await server.cutClients()
-        while !Task.isCancelled, (try? await user.sync()) == nil {}
+        try await until { (try? await user.sync()) != nil }
     }
 
     func contents(_ path: String) async throws -> String {
@@ -73,7 +74,7 @@ struct MirrorToolTests {
             var (mirror, random) = (SubtreeMirror(east.link, west.link), SeededRandom(seed: 1))
             for round in 0..<16 {
                 let site = round % 8 < 4 ? east : west
-                if round % 4 == 1 { await site.cut() }
+                if round % 4 == 1 { try await site.cut() }
                 if round % 8 == 3 || round == 7 { _ = await site.server.expire(site.link.session.sessionID) }
                 var last = Zxid.zero
                 for _ in 0..<3 {
@@ -121,8 +122,8 @@ struct MirrorToolTests {
             var mirror = SubtreeMirror(east.link, west.link)
             #expect(try await mirror.settle()?.leftOut == 0)
             try await east.user.setACL(of: "/a/x", to: .readOnly)
-            await east.cut()
-            while !Task.isCancelled, (try? await east.link.session.sync()) == nil {}
+            try await east.cut()
+            try await until { (try? await east.link.session.sync()) != nil }
             #expect(try await mirror.settle()?.leftOut == 1)
             #expect(try await west.user.exists("/m/copy/a/x") == nil)
         }
@@ -170,7 +171,7 @@ struct MirrorToolTests {
             try await mirror.settle()
             #expect(try await west.contents("/m/copy/a") == east.contents("/a"))
             try await east.user.deleteSubtree("/a")
-            await east.cut()
+            try await east.cut()
             try await mirror.settle()
             #expect(try await west.user.children(of: "/m/copy").names == [])
             await west.link.close()

@@ -1,10 +1,11 @@
 import ConclaveCommandKit
 import ConclaveServer
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("The tool once, end to end", .live)
+@Suite("The tool once, end to end", .live, .runs(.conclave))
 struct OnceToolTests {
     @Test("A failure is not recorded, a success is, and later calls do not run their command")
     func life() async throws {
@@ -32,7 +33,7 @@ struct OnceToolTests {
             let running = Task {
                 await tool.run("once", "/m", "--identity", "ann", "--", "sh", "-c", script, mark.path)
             }
-            await mark.lines(1)
+            try await mark.lines(1)
             let busy = await other.run("once", "/m", "--try", "--", "true")
             #expect(busy.status == ExitCode.notAcquired && busy.errors.contains("held by ann"))
             #expect(await other.run("inspect", "/m").output.hasPrefix("/m: held by ann"))

@@ -4,6 +4,7 @@ import ConclaveCommandKit
 import ConclaveServer
 import ConclaveSystem
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -2,16 +2,12 @@ import ConclaveCommandKit
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Schedules, agreements and configurations, operated with the tool", .live)
+@Suite("Schedules, agreements and configurations, operated with the tool", .live, .runs(.conclave))
 struct OperatedToolTests {
-    /// Asks until the answer is the wanted one.
-    private func until(_ tool: ToolFixture, _ words: String..., isRight: (ToolFixture.Result) -> Bool) async throws {
-        while await !isRight(tool.run(words)) { try Task.checkCancellation() }
-    }
-
     @Test("The next times need no server, and are shown in the zone of the expression")
     func next() async {
         let times = "CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 30 2 * * *"
@@ -29,10 +25,10 @@ struct OperatedToolTests {
                 "--time-limit", "200ms", "--grace", "10ms", "--", "sh", "-c", "trap '' TERM; exec tail -f /dev/null",
             ]
             let serving = Task { await host.run(["schedule", "@yearly", "/j"] + job) }
-            try await until(tool, "schedule", "status", "/j") { $0.status == 0 }
+            try await tool.poll("schedule", "status", "/j") { $0.status == 0 }
             #expect(await tool.run("schedule", "pause", "/j").status == 0)
             #expect(await tool.run("schedule", "run", "/j").status == 0)
-            try await until(tool, "schedule", "status", "/j") { $0.status == 10 }
+            try await tool.poll("schedule", "status", "/j") { $0.status == 10 }
             let json = await tool.run("schedule", "status", "/j", "--json").output
             #expect(
                 json.contains(#""lastRunFailed":true"#) && json.contains("time limit of 200 ms")
@@ -80,7 +76,7 @@ struct OperatedToolTests {
                     "agree", "propose", "/d", "1", "x", "--to", "p", "-t", "5m", "--wait-timeout", "10ms")
                 #expect(result.status == 4 && result.errors.contains("not yet carried out by p"))
             }
-            await began.wait()
+            try await began.wait()
             host.interrupts.deliver(15)
             free.set()
             #expect(await serving.value.status == 143)
@@ -107,7 +103,7 @@ struct OperatedToolTests {
                     "config", "watch", "/c", "--output", link.path, "-n", "2", "--", "sh", "-c", script, file.path,
                     log.path)
             }
-            await log.lines(1)
+            try await log.lines(1)
             _ = await tool.run("config", "set", "/c", "good")
             let errors = "conclave config: applying version 0: sh ended with status 1\n"
             #expect(await watching.value == .init(status: 0, output: "", errors: errors))
@@ -121,7 +117,7 @@ struct OperatedToolTests {
             let shell = try ChildProcess(
                 [
                     "/bin/sh", "-c", #""$0" config get /c --output /dev/stdout >> "$1" 2>/dev/null"#,
-                    try #require(ToolFixture.executable), log.path,
+                    ToolFixture.executable, log.path,
                 ],
                 environment: ["CONCLAVE_SERVER": server.connectString])
             #expect(await shell.wait() == .exited(code: 1))

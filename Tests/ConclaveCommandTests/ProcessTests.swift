@@ -7,8 +7,9 @@ import Recipes
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
-@Suite("Processes and signals", .live)
+@Suite("Processes and signals", .live, .runs(.conclave))
 struct ProcessTests {
     private func start(
         _ words: [String], environment: [String: String] = ["PATH": "/usr/bin:/bin"], input: [UInt8]? = nil
@@ -47,7 +48,7 @@ struct ProcessTests {
         defer { started.remove() }
         let script = "trap '' TERM; (while :; do sleep 60; done) & " + started.command + "while :; do sleep 60; done"
         let job = try await start(["sh", "-c", script])
-        await started.wait()
+        try await started.wait()
         #expect(await job.stop(grace: .milliseconds(50)) == .signalled(9))
         #expect(job.programs.isEmpty)
     }
@@ -72,7 +73,7 @@ struct ProcessTests {
         let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \(mark.path); exec sleep 60' & exit 0"])
         #expect(await job.ending() == .exited(0))
         // It lives on.
-        #expect(Signals.send(.kill, to: await mark.number()))
+        #expect(Signals.send(.kill, to: try await mark.number()))
     }
 
     @Test("A command reads its input byte by byte, or does not care", arguments: [0, 1, 100_000, 1_000_000])

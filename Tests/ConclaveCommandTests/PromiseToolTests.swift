@@ -8,9 +8,10 @@ import Recipes
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// What commands for scripts promise when something goes wrong.
-@Suite("Promises of the tool, end to end", .live)
+@Suite("Promises of the tool, end to end", .live, .runs(.conclave))
 struct PromiseToolTests {
     @Test("A lock is kept as long as --at-least says, and then given up")
     func atLeast() async throws {
@@ -21,7 +22,7 @@ struct PromiseToolTests {
             let start = ContinuousClock.now
             async let running = tool.run(
                 "lock", "/l", "--at-least", "1500ms", "--", "sh", "-c", ended.command + "exit 7")
-            await ended.wait()
+            try await ended.wait()
             let other = ToolFixture(server: server.connectString)
             let refused = await other.run("lock", "/l", "--try", "--quiet", "--busy-status", "75", "--", "true")
             #expect(refused == .init(status: 75, output: "", errors: ""))
@@ -42,7 +43,7 @@ struct PromiseToolTests {
                 environment: ToolFixture(server: server.connectString).environment, interrupts: interrupts,
                 executable: ToolFixture.executable)
             let running = Task { await Tool(context: context).run(["lock", "/l", "--at-least", "1h", "--", "true"]) }
-            while !errors.text.contains("keeping /l") { await Task.yield() }
+            try await until { errors.text.contains("keeping /l") }
             interrupts.deliver(15)
             #expect(ended.text == "15")
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -57,7 +58,7 @@ struct PromiseToolTests {
     @Test("Whoever asks for what a command above it holds is told at once")
     func nested() async throws {
         try await withServer { server in
-            let executable = try #require(ToolFixture.executable)
+            let executable = ToolFixture.executable
             let tool = ToolFixture(server: server.connectString)
             for (outer, inner, status) in [
                 (["lock", "/l"], ["lock", "/l"], 4), (["lock", "/l", "--shared"], ["lock", "/l", "--shared"], 0),
@@ -103,18 +104,18 @@ struct PromiseToolTests {
         let client = try await ZooKeeperClient.connect(to: servers)
         try await client.waitForChildren(1, of: "/m")
         await client.close()
-        for tool in tools[1...] { _ = await GroupToolTests.lines(tool, 1) }
+        for tool in tools[1...] { _ = try await GroupToolTests.lines(tool, 1) }
         await first.stop()
         // Who is elected only hears that the term is lost.
         for tool in tools[1...] {
-            while !tool.errors.text.contains("resuming when a server is reachable") { await Task.yield() }
+            try await until { tool.errors.text.contains("resuming when a server is reachable") }
         }
         let second = try await ZooKeeperServer.start(configuration)
         #expect(await console.run("commands", "publish", "/c", "two").status == 0)
-        for tool in tools[1...] { _ = await GroupToolTests.lines(tool, 2) }
-        for tool in tools[1...] { while !tool.errors.text.contains("connected again") { await Task.yield() } }
+        for tool in tools[1...] { _ = try await GroupToolTests.lines(tool, 2) }
+        for tool in tools[1...] { try await until { tool.errors.text.contains("connected again") } }
         #expect(tools[3].output.text == "one\ntwo\n")
-        while await !console.run("inspect", "/m").output.contains("held by") {}
+        try await until { await console.run("inspect", "/m").output.contains("held by") }
         for tool in tools { tool.interrupts.deliver(15) }
         for task in running { #expect(await task.value.status == 143) }
         await second.stop()
@@ -131,7 +132,7 @@ struct PromiseToolTests {
         }
         let script = started.command + "while ! test -e \(finish.path); do sleep 0.01; done; exit 7"
         let running = Task { await tool.run("lock", "/l", "--session-timeout", "40s", "--", "sh", "-c", script) }
-        await started.wait()
+        try await started.wait()
         await server.stop()
         let start = ContinuousClock.now
         finish.set()

@@ -4,18 +4,17 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
-import Synchronization
 import TestLanes
 import Testing
 
 /// `conclave quorum` with real processes.
-@Suite("Quorum of processes", .live, .serialized)
+@Suite("Quorum of processes", .live, .runs(.conclave), .serialized)
 struct QuorumToolTests {
     /// Runs the command until the body is done, then interrupts it.
-    private func withQuorum(
+    private func runQuorumCommand(
         _ words: String..., body: @Sendable (String, Lines, Interrupts) async throws -> Void
     ) async throws -> (status: Int32, output: String, errors: String) {
-        let executable = try #require(ToolFixture.executable)
+        let executable = ToolFixture.executable
         let (output, errors, interrupts) = (Lines(), Lines(), Interrupts())
         let context = ToolContext(
             console: Console(output: output, errors: errors), environment: ["PATH": "/usr/bin:/bin"],
@@ -43,12 +42,12 @@ struct QuorumToolTests {
     func keepsData() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let first = try await withQuorum("--servers", "1", "--data-dir", directory) { servers, _, _ in
+        let first = try await runQuorumCommand("--servers", "1", "--data-dir", directory) { servers, _, _ in
             try await withZooKeeperClient(connectedTo: servers) { _ = try await $0.create("/kept") }
         }
         #expect(first.status == 0 && first.output.split(separator: "\n").count == 1, "\(first)")
         #expect(try String(contentsOfFile: directory + "/1/myid", encoding: .utf8) == "1\n")
-        let second = try await withQuorum("--servers", "1", "--data-dir", directory) { servers, _, _ in
+        let second = try await runQuorumCommand("--servers", "1", "--data-dir", directory) { servers, _, _ in
             try await withZooKeeperClient(connectedTo: servers) { client in
                 let kept = try await client.exists("/kept")
                 #expect(kept != nil)
@@ -61,12 +60,12 @@ struct QuorumToolTests {
     func corruption() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        _ = try await withQuorum("--data-dir", directory) { _, _, _ in }
+        _ = try await runQuorumCommand("--data-dir", directory) { _, _, _ in }
         let files = directory + "/1/version-2/"
         for name in try FileManager.default.contentsOfDirectory(atPath: files) where name.hasPrefix("snapshot.") {
             try String(repeating: "corrupt", count: 100).write(toFile: files + name, atomically: true, encoding: .utf8)
         }
-        let result = try await withQuorum("--data-dir", directory) { _, _, _ in }
+        let result = try await runQuorumCommand("--data-dir", directory) { _, _, _ in }
         let log = try String(contentsOfFile: directory + "/1/server.log", encoding: .utf8)
         let warnings = log.matches(of: /warning: (.*)/).map(\.output.1)
         #expect(warnings.contains { result.errors.contains("server 1 \($0)\n") }, "\(result) \(log)")
@@ -75,7 +74,7 @@ struct QuorumToolTests {
 
     @Test("A killed leader is replaced and comes back with --restart; its clients keep their sessions")
     func restarts() async throws {
-        let result = try await withQuorum("--restart", "--observers", "1") { servers, errors, _ in
+        let result = try await runQuorumCommand("--restart", "--observers", "1") { servers, errors, _ in
             let client = try await ZooKeeperClient.connect(to: servers)
             _ = try await client.create("/owned", mode: .ephemeral)
             let leads = try #require(await errors.first { $0.hasSuffix(" leads") })
@@ -100,7 +99,7 @@ struct QuorumToolTests {
 
     @Test("No server outlives the tool, however it ends", .enabled(if: isLinux))
     func orphans() async throws {
-        let executable = try #require(ToolFixture.executable)
+        let executable = ToolFixture.executable
         let pipe = try FileDescriptor.pipe()
         try pipe.read.setNonBlocking(false)
         try pipe.write.setNonBlocking(false)
@@ -123,7 +122,7 @@ struct QuorumToolTests {
         #expect(await tool.wait() == .signalled(.kill))
         // Each server lets go of its directory when it ends.
         for id in 1...2 {
-            while (try? DirectoryLock("\(directory)/\(id)")) == nil { await Task.yield() }
+            try await until { (try? DirectoryLock("\(directory)/\(id)")) != nil }
         }
     }
 
@@ -161,7 +160,7 @@ struct QuorumToolTests {
         try FileManager.default.createDirectory(atPath: directory + "/2/version-2", withIntermediateDirectories: true)
         // A damaged file would wait to be healed; a log with a wrong name keeps the server from starting.
         try "no log\n".write(toFile: directory + "/2/version-2/log.01", atomically: true, encoding: .utf8)
-        let (executable, errors) = (try #require(ToolFixture.executable), Lines())
+        let (executable, errors) = (ToolFixture.executable, Lines())
         let context = ToolContext(
             console: Console(output: Lines(), errors: errors), environment: [:], executable: executable)
         let status = await Tool(context: context).run([
@@ -174,46 +173,24 @@ struct QuorumToolTests {
 
 /// An output whose lines can be waited for.
 private final class Lines: Console.Sink {
-    private struct State {
-        var text = ""
-        var isEnded = false
-        var waiters: [CheckedContinuation<Void, Never>] = []
-    }
+    /// `nil` marks the end of the output.
+    private let pieces = Heard<String?>()
 
-    private let state = Mutex(State())
+    var text: String { pieces.values.compactMap(\.self).joined() }
 
-    var text: String { state.withLock(\.text) }
+    func write(_ text: String) { pieces.put(text) }
 
-    func write(_ text: String) { change { $0.text += text } }
+    func end() { pieces.put(nil) }
 
-    /// Nothing more will come.
-    func end() { change { $0.isEnded = true } }
-
-    /// The first line, or the one with another number, that is as it should be; `nil` if there is none when the output
-    /// has ended.
+    /// Waits for the first line that meets a condition, or for a later such line.
+    ///
+    /// - Returns: `nil` if the output ends, or the task is cancelled, before that line comes.
     func first(_ number: Int = 1, where condition: (Substring) -> Bool) async -> String? {
-        while true {
-            let seen = state.withLock { ($0.text, $0.isEnded) }
-            let found = seen.0.split(separator: "\n").filter(condition)
-            if found.count >= number { return String(found[number - 1]) }
-            if seen.1 { return nil }
-            await withCheckedContinuation { waiter in
-                let isLate = state.withLock { state in
-                    if state.text != seen.0 || state.isEnded { return true }
-                    state.waiters.append(waiter)
-                    return false
-                }
-                if isLate { waiter.resume() }
-            }
+        var found: Substring?
+        await pieces.until { pieces in
+            found = text.split(separator: "\n").filter(condition).dropFirst(number - 1).first
+            return found != nil || pieces.contains(nil)
         }
-    }
-
-    private func change(_ body: (inout State) -> Void) {
-        let waiters = state.withLock { state in
-            body(&state)
-            defer { state.waiters = [] }
-            return state.waiters
-        }
-        for waiter in waiters { waiter.resume() }
+        return found.map(String.init)
     }
 }

@@ -78,7 +78,7 @@ struct ReleasedDataTests {
             try FileManager.default.removeItem(atPath: directory + "/version-2")
             try FileManager.default.copyItem(atPath: alone + "/version-2", toPath: directory + "/version-2")
             try await quorum.restart(1)
-            await warnings.next()
+            try await warnings.next()
             #expect(try !quorum.isServing(1))
             await quorum.stop()
             try await expectEverything(in: directory)

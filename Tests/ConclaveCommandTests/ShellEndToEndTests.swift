@@ -4,6 +4,7 @@ import ConclaveServer
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// The shell's commands against a server, with the outputs that the reference's shell has.
 @Suite("Shell, end to end", .live)

@@ -8,6 +8,7 @@ import Synchronization
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// The rules of input and output. `Tests/Interop/run streams` tries them on every command, with real descriptors.
 @Suite("Input and output of the tool", .live)

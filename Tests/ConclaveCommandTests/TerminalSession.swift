@@ -1,6 +1,7 @@
 import ConclaveCommandKit
 import ConclaveSystem
 import Foundation
+import TestLanes
 import Testing
 
 #if os(Linux)
@@ -29,20 +30,12 @@ struct TerminalSession {
     func type(_ key: UInt8) { try? keyboard.writeAll([key]) }
 
     /// Waits for the program's end and closes the terminal.
-    func ending() async -> ConclaveSystem.ExitStatus {
-        let (process, keyboard) = (process, keyboard)
-        return await withCheckedContinuation { waiter in
-            let thread = try? ThreadHandle(name: "terminal") {
-                var status: Int32 = 0
-                while waitpid(process, &status, 0) < 0, errno == EINTR {}
-                keyboard.close()
-                let signal = status & 0x7F
-                waiter.resume(
-                    returning: signal == 0
-                        ? .exited(code: status >> 8 & 0xFF) : .signalled(Signal(rawValue: signal)))
-            }
-            if thread == nil { waiter.resume(returning: .exited(code: -1)) }
-        }
+    func ending() async throws -> ConclaveSystem.ExitStatus {
+        defer { keyboard.close() }
+        var status: Int32 = 0
+        try await until { waitpid(process, &status, WNOHANG) == process }
+        let signal = status & 0x7F
+        return signal == 0 ? .exited(code: status >> 8 & 0xFF) : .signalled(Signal(rawValue: signal))
     }
 }
 #endif

@@ -8,9 +8,10 @@ import Recipes
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 /// The commands of the tool against a server, as scripts see them: outputs and statuses.
-@Suite("Tool, end to end", .live)
+@Suite("Tool, end to end", .live, .runs(.conclave))
 struct ToolEndToEndTests {
     // MARK: Without a server
 
@@ -217,7 +218,7 @@ struct ToolEndToEndTests {
                     await tool.run("lock", "/l", "--grace", "50ms", "--", "sh", "-c", started.command + script)
                 }
                 // A node that is removed before the lock is held is made again.
-                await started.wait()
+                try await started.wait()
                 let names = try await client.children(of: "/l").names
                 try await client.delete("/l/" + names[0])
                 let result = await running.value
@@ -237,7 +238,7 @@ struct ToolEndToEndTests {
             defer { started.remove() }
             let script = "trap 'exit 9' TERM; " + started.command + "while :; do sleep 0.01; done"
             let running = Task { await tool.run("lock", "/l", "--", "sh", "-c", script) }
-            await started.wait()
+            try await started.wait()
             tool.interrupts.deliver(15)
             #expect(await running.value.status == 9)
             try await client.waitForChildren(0, of: "/l")
@@ -284,9 +285,9 @@ struct ToolEndToEndTests {
         let tool = ToolFixture()
         let running = Task { await tool.run("server", "--data-dir", directory, "--client-port", "0") }
         var address: String?
-        while address == nil {
+        try await until {
             address = tool.output.text.firstMatch(of: /serving clients on (\S+)\n/).map { String($0.1) }
-            await Task.yield()
+            return address != nil
         }
         let other = ToolFixture(server: address)
         #expect(await other.run("shell", "create", "/a", "x").status == 0)

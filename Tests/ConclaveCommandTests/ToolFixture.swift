@@ -1,9 +1,10 @@
 import ConclaveClient
 import ConclaveCommandKit
-import ConclaveServer
 import Foundation
 import Synchronization
-import TestFixtures
+import TestLanes
+import Testing
+import ToolFixtures
 
 /// The tool with its outputs in memory.
 struct ToolFixture: Sendable {
@@ -27,12 +28,8 @@ struct ToolFixture: Sendable {
         ToolContext(console: console, environment: environment, interrupts: interrupts, executable: Self.executable)
     }
 
-    /// The tool as a program beside the tests, which the same build makes. It looks after the commands that tools run.
-    static let executable: String? = {
-        let folder = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent()
-        let path = folder.appending(path: "conclave").path()
-        return FileManager.default.isExecutableFile(atPath: path) ? path : nil
-    }()
+    /// The built tool, which guards the jobs that a command starts. Suites that start jobs have `.runs(.conclave)`.
+    static let executable = BuiltProgram.conclave.path
 
     /// Runs a command line.
     func run(_ words: String...) async -> Result { await run(words) }
@@ -42,23 +39,17 @@ struct ToolFixture: Sendable {
         return Result(status: status, output: output.take(), errors: errors.take())
     }
 
+    /// Repeats a command line until its result is the wanted one.
+    func poll(_ words: String..., sourceLocation: SourceLocation = #_sourceLocation, isRight: (Result) -> Bool)
+        async throws
+    {
+        try await until(sourceLocation: sourceLocation) { await isRight(run(words)) }
+    }
+
     struct Result: Equatable {
         let status: Int32
         let output: String
         let errors: String
-    }
-}
-
-/// Runs a body with a server of its own, and stops it.
-func withServer<R>(_ body: (ZooKeeperServer) async throws -> R) async throws -> R {
-    let server = try await ZooKeeperServer.startTemporary()
-    do {
-        let result = try await body(server)
-        await server.stop()
-        return result
-    } catch {
-        await server.stop()
-        throw error
     }
 }
 
@@ -92,27 +83,26 @@ struct StartMark: Sendable {
     /// What a shell script does to say so.
     var command: String { ": > '\(path)'; " }
 
-    func wait() async {
-        while !FileManager.default.fileExists(atPath: path) { await Task.yield() }
+    /// What the command has written; `nil` while the file does not exist.
+    private var text: String? { try? String(contentsOfFile: path, encoding: .utf8) }
+
+    func wait(sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        try await until(sourceLocation: sourceLocation) { FileManager.default.fileExists(atPath: path) }
     }
 
     /// Waits until the command has written so many lines.
-    func lines(_ count: Int) async {
-        while (try? String(contentsOfFile: path, encoding: .utf8))?.count(where: { $0 == "\n" }) ?? 0 < count {
-            await Task.yield()
-        }
+    func lines(_ count: Int, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        try await until(sourceLocation: sourceLocation) { text?.count { $0 == "\n" } ?? 0 >= count }
     }
 
     /// Waits for a number that the command writes, such as a process id.
-    func number() async -> Int32 {
-        while true {
-            if let text = try? String(contentsOfFile: path, encoding: .utf8), text.hasSuffix("\n"),
-                let number = Int32(text.dropLast())
-            {
-                return number
-            }
-            await Task.yield()
+    func number(sourceLocation: SourceLocation = #_sourceLocation) async throws -> Int32 {
+        var number: Int32?
+        try await until(sourceLocation: sourceLocation) {
+            if let text, text.hasSuffix("\n") { number = Int32(text.dropLast()) }
+            return number != nil
         }
+        return try #require(number)
     }
 
     /// Says so from the test.

@@ -5,6 +5,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 

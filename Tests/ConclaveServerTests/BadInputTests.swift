@@ -3,6 +3,7 @@ import ConclaveServer
 import ConclaveSystem
 import ConclaveWire
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

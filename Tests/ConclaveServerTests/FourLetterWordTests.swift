@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveWire
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

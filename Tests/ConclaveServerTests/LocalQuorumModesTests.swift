@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveServer
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -261,19 +262,4 @@ struct LocalQuorumModesTests {
         for await state in client.states where isDone(state) { return }
         Issue.record("the client has ended: \(client.state)")
     }
-}
-
-private func withQuorum(
-    servers: Int = 3, modes: LocalQuorum.Modes = [],
-    configure: @escaping @Sendable (inout ServerConfiguration) -> Void = { _ in },
-    _ body: (LocalQuorum) async throws -> Void
-) async throws {
-    let quorum = try await LocalQuorum.start(servers: servers, modes: modes, configure: configure)
-    do {
-        try await body(quorum)
-    } catch {
-        await quorum.stop()
-        throw error
-    }
-    await quorum.stop()
 }

@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Foundation
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -130,11 +131,11 @@ struct LocalQuorumTests {
             let journal = Journal()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await journal.write(with: client) }
-                try await journal.until(20)
+                try await journal.waitForAcknowledgements(20)
                 try await quorum.kill(leader)
                 let next = try await quorum.untilLeader()
                 #expect(next != leader && quorum.running.count == 2)
-                try await journal.until(journal.count + 20)
+                try await journal.waitForAcknowledgements(journal.count + 20)
                 journal.finish()
                 try await group.waitForAll()
             }
@@ -158,12 +159,12 @@ struct LocalQuorumTests {
             let journal = Journal()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<4 { group.addTask { try await journal.write(with: client) } }
-                try await journal.until(100)
+                try await journal.waitForAcknowledgements(100)
                 await quorum.killAll()
                 #expect(quorum.running == [] && quorum.leader == nil)
                 try await quorum.restartAll()
                 try await quorum.untilServing()
-                try await journal.until(journal.count + 20)
+                try await journal.waitForAcknowledgements(journal.count + 20)
                 journal.finish()
                 try await group.waitForAll()
             }
@@ -184,10 +185,10 @@ struct LocalQuorumTests {
             let journal = Journal()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await journal.write(with: client) }
-                try await journal.until(10)
+                try await journal.waitForAcknowledgements(10)
                 try await quorum.pause(leader)
                 let next = try await quorum.untilLeader(otherThan: leader)
-                try await journal.until(journal.count + 10)
+                try await journal.waitForAcknowledgements(journal.count + 10)
                 try quorum.resume(leader)
                 _ = try await quorum.board.until { state in
                     state.members.contains { $0.id == leader && $0.leads } ? nil : true
@@ -335,23 +336,6 @@ struct LocalQuorumTests {
 
 // MARK: - Helpers
 
-/// Runs a body with a quorum, and stops it whatever happens.
-private func withQuorum(
-    servers: Int = 3, observers: Int = 0, dataDirectory: String? = nil,
-    configure: @escaping @Sendable (inout ServerConfiguration) -> Void = { _ in },
-    _ body: (LocalQuorum) async throws -> Void
-) async throws {
-    let quorum = try await LocalQuorum.start(
-        servers: servers, observers: observers, dataDirectory: dataDirectory, configure: configure)
-    do {
-        try await body(quorum)
-    } catch {
-        await quorum.stop()
-        throw error
-    }
-    await quorum.stop()
-}
-
 /// All servers that run hold the same, once each of them has everything that was committed.
 private func expectEqualTrees(_ quorum: LocalQuorum) async throws {
     for id in quorum.running {
@@ -397,7 +381,6 @@ private final class Journal: Sendable {
         var isFinished = false
         /// Why a writer has given up.
         var failure: ZooKeeperError?
-        var waiters: [(count: Int, waiter: CheckedContinuation<Void, any Error>)] = []
     }
 
     private let state = Mutex(State())
@@ -417,38 +400,20 @@ private final class Journal: Sendable {
             let path = "/journal-\(number)"
             do throws(ZooKeeperError) {
                 _ = try await client.create(path)
-                change { $0.acknowledged.append(path) }
+                state.withLock { $0.acknowledged.append(path) }
             } catch {
                 guard !error.isOutcomeUnknown else { continue }
-                change { $0.failure = error }
+                state.withLock { $0.failure = error }
                 throw error
             }
         }
     }
 
-    private func change(_ body: (inout State) -> Void) {
-        let (ready, failure) = state.withLock { state in
-            body(&state)
-            let (count, failure) = (state.acknowledged.count, state.failure)
-            let ready = state.waiters.filter { $0.count <= count || failure != nil }
-            state.waiters.removeAll { $0.count <= count || failure != nil }
-            return (ready.map(\.waiter), failure)
-        }
-        for waiter in ready {
-            if let failure { waiter.resume(throwing: failure) } else { waiter.resume() }
-        }
-    }
-
-    /// Returns when so many have been acknowledged; throws if nobody writes any more.
-    func until(_ count: Int) async throws {
-        try await withCheckedThrowingContinuation { waiter in
-            let known = state.withLock { state -> Result<Void, any Error>? in
-                if let failure = state.failure { return .failure(failure) }
-                if state.acknowledged.count >= count { return .success(()) }
-                state.waiters.append((count, waiter))
-                return nil
-            }
-            if let known { waiter.resume(with: known) }
+    /// Waits until so many writes have been acknowledged. Throws the error with which a writer has given up.
+    func waitForAcknowledgements(_ count: Int) async throws {
+        try await until {
+            if let failure = state.withLock(\.failure) { throw failure }
+            return self.count >= count
         }
     }
 

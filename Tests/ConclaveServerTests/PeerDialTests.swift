@@ -13,12 +13,12 @@ struct PeerDialTests {
         _ ports: [UInt16], allowing isAllowed: @escaping @Sendable (UInt16) -> Bool = { _ in true }
     ) async throws -> UInt16? {
         let loop = try EventLoop(name: "dial")
-        let found = await withCheckedContinuation { waiter in
+        let found: UInt16? = try await awaitCallback { finish in
             loop.submit {
                 PeerDial(loop: loop, timeoutMilliseconds: 60_000, isAllowed: { isAllowed($0.port) }) { outcome in
                     let found = try? outcome.get()
                     found?.socket.close()
-                    waiter.resume(returning: found?.address.port)
+                    finish(found?.address.port)
                 }.start(ports.map { ("127.0.0.1", Int($0)) })
             }
         }

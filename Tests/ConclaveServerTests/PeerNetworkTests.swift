@@ -3,7 +3,6 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 import ConclaveTransport
-import Synchronization
 import TestLanes
 import Testing
 
@@ -17,16 +16,16 @@ struct PeerNetworkTests {
         let limit = 64 << 20
         let port = try ReservedPort()
         let loop = try EventLoop(name: "peers")
-        let heard = Heard()
+        let heard = LinkEvents()
         let network = try await loop.perform { () throws(SystemError) in
             let network = PeerNetwork(loop: loop, connectTimeoutMilliseconds: 1_000, delegate: heard)
             try network.listen(try port.listen(), for: .quorum)
             return LoopConfined(network, on: loop)
         }
         let lazy = try PeerSocket(port: port.number)
-        let first = await heard.accepted(1)
+        let first = try await heard.accepted.next()
         let lively = try PeerSocket(port: port.number)
-        let second = await heard.accepted(2)
+        let second = try await heard.accepted.next()
 
         /// Fills what the system keeps, and then what the network keeps, up to a size.
         func fill(to size: Int) async {
@@ -44,17 +43,17 @@ struct PeerNetworkTests {
             }
         }
         await fill(to: limit)
-        #expect(heard.closed == [])
+        #expect(heard.closed.values == [])
         await loop.perform {
             network.withValue { network in
                 network.perform(.send(first, [8]))
                 #expect(network.pendingBytes(on: first) == 0)
             }
         }
-        await heard.untilClosed(first)
+        await heard.closed.until { $0.contains(first) }
         await loop.perform { network.withValue { $0.perform(.send(second, [1, 2, 3])) } }
         #expect(try lively.bytes(3) == [1, 2, 3])
-        #expect(heard.closed == [first])
+        #expect(heard.closed.values == [first])
         await loop.perform { network.withValue { $0.close() } }
         lazy.close()
         lively.close()
@@ -63,58 +62,17 @@ struct PeerNetworkTests {
     }
 }
 
-/// Writes down which connections came and went.
-private final class Heard: PeerNetworkDelegate, Sendable {
-    private struct State {
-        var accepted: [LinkID] = []
-        var closed: [LinkID] = []
-        var waiters: [CheckedContinuation<Void, Never>] = []
-    }
-
-    private let state = Mutex(State())
+/// Records which connections came and went.
+private final class LinkEvents: PeerNetworkDelegate, Sendable {
+    let accepted = Mailbox<LinkID>()
+    let closed = Heard<LinkID>()
 
     func peerRefused(_ refusal: AccessRefusal) {}
     func peerAdmitted(_ identities: [Identity], at port: AccessPort) {}
-
-    var closed: [LinkID] { state.withLock { $0.closed } }
-
-    /// The connection that came as number `count`.
-    func accepted(_ count: Int) async -> LinkID {
-        while true {
-            if let link = state.withLock({ $0.accepted.dropFirst(count - 1).first }) { return link }
-            await change(while: { $0.accepted.count < count })
-        }
-    }
-
-    func untilClosed(_ link: LinkID) async {
-        while !closed.contains(link) { await change(while: { !$0.closed.contains(link) }) }
-    }
-
-    /// Returns at the next change, or at once if there is nothing to wait for.
-    private func change(while isMissing: (State) -> Bool) async {
-        await withCheckedContinuation { waiter in
-            let waits = state.withLock { state in
-                guard isMissing(state) else { return false }
-                state.waiters.append(waiter)
-                return true
-            }
-            if !waits { waiter.resume() }
-        }
-    }
-
-    private func note(_ change: (inout State) -> Void) {
-        let waiters = state.withLock { state in
-            change(&state)
-            defer { state.waiters = [] }
-            return state.waiters
-        }
-        for waiter in waiters { waiter.resume() }
-    }
-
     func peerEvent(_ event: ReplicaEvent) {
         switch event {
-        case .accepted(let link, _): note { $0.accepted.append(link) }
-        case .closed(let link, _): note { $0.closed.append(link) }
+        case .accepted(let link, _): accepted.put(link)
+        case .closed(let link, _): closed.put(link)
         default: break
         }
     }

@@ -3,6 +3,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -47,7 +48,7 @@ struct PeerPortTests {
         "Bytes that make no sense, on connections that stay open, part nobody from the leader and no client from its server"
     )
     func badBytes() async throws {
-        try await withQuorum { quorum, client in
+        try await withQuorumAndClient { quorum, client in
             let (leader, epoch) = try await self.leader(of: quorum)
             for id in quorum.servers {
                 let ports = try quorum.member(id).ports
@@ -74,7 +75,7 @@ struct PeerPortTests {
         "Elections end while both ports of every server are flooded with strangers that say nothing, or half of something"
     )
     func floodedElections() async throws {
-        try await withQuorum { quorum, client in
+        try await withQuorumAndClient { quorum, client in
             var flood: [PeerSocket] = []
             defer { for stranger in flood { stranger.close() } }
             for round in 0..<2 {
@@ -101,9 +102,8 @@ struct PeerPortTests {
 
     // MARK: Parts
 
-    private func withQuorum(_ body: (LocalQuorum, ZooKeeperClient) async throws -> Void) async throws {
-        let quorum = try await LocalQuorum.start()
-        do {
+    private func withQuorumAndClient(_ body: (LocalQuorum, ZooKeeperClient) async throws -> Void) async throws {
+        try await withQuorum { quorum in
             // On a busy machine a session must not end because its server was elsewhere.
             try await withZooKeeperClient(
                 connectedTo: quorum.connectString, options: .init(sessionTimeout: .seconds(60))
@@ -111,11 +111,7 @@ struct PeerPortTests {
                 _ = try await client.create("/a")
                 try await body(quorum, client)
             }
-        } catch {
-            await quorum.stop()
-            throw error
         }
-        await quorum.stop()
     }
 
     private func leader(of quorum: LocalQuorum) async throws -> (leader: ServerID, epoch: Int64) {

@@ -3,6 +3,7 @@ import ConclaveReplica
 import ConclaveSystem
 import Foundation
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 

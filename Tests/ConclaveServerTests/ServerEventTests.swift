@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveServer
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

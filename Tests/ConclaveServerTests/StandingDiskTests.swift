@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -8,15 +9,6 @@ import Testing
 /// Real servers whose disks stand still. A tick has 100 ms, syncLimit is 20 ticks.
 @Suite("Disks that stand still", .live)
 struct StandingDiskTests {
-    private func withQuorum(observers: Int, _ body: (LocalQuorum) async throws -> Void) async throws {
-        let quorum = try await LocalQuorum.start(servers: 3, observers: observers)
-        do { try await body(quorum) } catch {
-            await quorum.stop()
-            throw error
-        }
-        await quorum.stop()
-    }
-
     /// Writes of 100 KB each, several at a time.
     private func write(_ count: Int, with client: ZooKeeperClient) async throws {
         let data = [UInt8](repeating: 7, count: 100_000)

@@ -1,4 +1,5 @@
 import ConclaveSystem
+import TestLanes
 import Testing
 
 @Suite struct SocketAddressTests {
@@ -80,10 +81,10 @@ import Testing
         #expect(throws: Resolver.Failure.self) { try Resolver.resolve(host: "a\u{0}b", port: 1) }
     }
 
-    @Test("The resolver answers aside")
-    func resolverAside() async {
-        let result = await withCheckedContinuation { waiter in
-            Resolver.resolveAside(host: "localhost", port: 1) { waiter.resume(returning: $0) }
+    @Test("The resolver answers aside", .live)
+    func resolverAside() async throws {
+        let result: Result<[SocketAddress], Resolver.Failure> = try await awaitCallback { finish in
+            Resolver.resolveAside(host: "localhost", port: 1) { finish($0) }
         }
         #expect((try? result.get().isEmpty) == false)
     }

@@ -4,12 +4,13 @@ import ConclaveTransport
 import Synchronization
 import TestLanes
 import Testing
+import TransportFixtures
 
 @Suite(.live) struct ConnectionTests {
     @Test("Bytes come and go, and the statistics count them")
     func echo() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onReceive: { $0.send($1) })
+            let recorder = ConnectionRecorder(onReceive: { $0.send($1) })
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             for size in [1, 100, 70_000] {
                 let bytes = (0..<size).map { UInt8(truncatingIfNeeded: $0) }
@@ -28,7 +29,7 @@ import Testing
     @Test("All that one turn writes leaves with one call")
     func batches() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             await loop.perform {
                 for number in 0..<100 as Range<UInt8> {
@@ -55,7 +56,7 @@ import Testing
     @Test("What is in no hurry leaves with what follows, at its deadline, or when the connection is finished")
     func later() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             await loop.perform { connection.value.sendLater([1], by: loop.now.advanced(byMilliseconds: 60_000)) }
             #expect(await loop.perform { connection.value.pendingBytes } == 1)
@@ -73,7 +74,7 @@ import Testing
             #expect(try peer.receive(1) == [6])
             peer.socket.close()
             _ = await recorder.closed()
-            let (second, other) = try await makeConnection(on: loop, Recorder())
+            let (second, other) = try await makeConnection(on: loop, ConnectionRecorder())
             await loop.perform { second.value.sendLater([7], by: loop.now.advanced(byMilliseconds: 1)) }
             #expect(try other.receive(1) == [7])
             other.socket.close()
@@ -83,7 +84,7 @@ import Testing
     @Test("What a small socket does not take is sent when there is room, in order, and then told")
     func partialWrites() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder, sendBuffer: 4_096)
             let bytes = (0..<200_000).map { UInt8(truncatingIfNeeded: $0 &* 7 &+ $0 >> 8) }
             await loop.perform {
@@ -94,9 +95,9 @@ import Testing
                 #expect(connection.value.pendingBytes > 0)
             }
             #expect(try peer.receive(bytes.count) == bytes)
-            await recorder.log.wait { $0.contains(.drained) }
+            await recorder.log.until { $0.contains(.drained) }
             #expect(await loop.perform { connection.value.pendingBytes } == 0)
-            #expect(recorder.log.events == [.drained])
+            #expect(recorder.log.values == [.drained])
             peer.socket.close()
         }
     }
@@ -104,7 +105,7 @@ import Testing
     @Test("Output written while earlier output waits keeps its order")
     func interleavedWrites() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onReceive: { connection, bytes in
+            let recorder = ConnectionRecorder(onReceive: { connection, bytes in
                 // Each request asks for a block of its own number.
                 for number in bytes { connection.send([UInt8](repeating: number, count: 10_000)) }
             })
@@ -123,12 +124,14 @@ import Testing
         try await withLoop { loop in
             var options = Connection.Options()
             options.outputLimitBytes = 100_000
-            let lazy = Recorder(onReceive: { connection, _ in connection.send([UInt8](repeating: 0, count: 10_000)) })
-            let busy = Recorder(onReceive: { $0.send($1) })
+            let lazy = ConnectionRecorder(onReceive: { connection, _ in
+                connection.send([UInt8](repeating: 0, count: 10_000))
+            })
+            let busy = ConnectionRecorder(onReceive: { $0.send($1) })
             let (_, lazyPeer) = try await makeConnection(on: loop, lazy, options: options, sendBuffer: 4_096)
             let (_, busyPeer) = try await makeConnection(on: loop, busy)
             var requests = 0
-            while lazy.log.events.last.map({ if case .closed = $0 { false } else { true } }) ?? true, requests < 1_000 {
+            while lazy.log.values.last.map({ if case .closed = $0 { false } else { true } }) ?? true, requests < 1_000 {
                 requests += 1
                 guard case .bytes = lazyPeer.socket.send([1], from: 0) else { break }
                 try busyPeer.send([7])
@@ -152,7 +155,7 @@ import Testing
         try await withLoop { loop in
             var options = Connection.Options()
             options.outputLimitBytes = 100
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder, options: options, sendBuffer: 4_096)
             await loop.perform {
                 let connection = connection.value
@@ -182,7 +185,7 @@ import Testing
                 let client = try Peer(connectingTo: try #require(listener.localAddress))
                 guard case .accepted(let accepted, let address) = listener.accept() else { throw SystemError("accept") }
                 listener.close()
-                let recorder = Recorder()
+                let recorder = ConnectionRecorder()
                 await loop.perform {
                     let connection = try? Connection(
                         loop: loop, socket: accepted, peerAddress: address, delegate: recorder)
@@ -190,7 +193,7 @@ import Testing
                 }
                 client.socket.reset()
                 #expect(await recorder.closed() == .failed(.connectionReset))
-                #expect(recorder.log.events.count == 1)
+                #expect(recorder.log.values.count == 1)
             }
         }
     }
@@ -198,7 +201,7 @@ import Testing
     @Test("A peer that has finished sending still gets answers")
     func halfClose() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onEnd: { connection in
+            let recorder = ConnectionRecorder(onEnd: { connection in
                 connection.send([4, 5, 6])
                 connection.finish()
             })
@@ -207,7 +210,7 @@ import Testing
             peer.socket.finishSending()
             #expect(try peer.receive(10) == [4, 5, 6])
             #expect(await recorder.closed() == .peerFinished)
-            #expect(recorder.log.events == [.received(1), .ended, .closed(.peerFinished)])
+            #expect(recorder.log.values == [.received(1), .ended, .closed(.peerFinished)])
             peer.socket.close()
         }
     }
@@ -215,10 +218,10 @@ import Testing
     @Test("A peer's end does not keep the loop busy while its answers are worked out")
     func endIsToldOnce() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onEnd: { _ in })
+            let recorder = ConnectionRecorder(onEnd: { _ in })
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             peer.socket.finishSending()
-            await recorder.log.wait { $0 == [.ended] }
+            await recorder.log.until { $0 == [.ended] }
             let before = await loop.perform { connection.value.statistics.receiveCalls }
             for _ in 0..<10 { await loop.perform {} }
             #expect(await loop.perform { connection.value.statistics.receiveCalls } == before)
@@ -231,27 +234,27 @@ import Testing
     @Test("Finishing sends what waits, then ends, although the peer's bytes are still coming")
     func finishes() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onReceive: { connection, _ in
+            let recorder = ConnectionRecorder(onReceive: { connection, _ in
                 connection.send([UInt8](repeating: 9, count: 200_000))
                 connection.finish(timeoutMilliseconds: 60_000)
                 connection.send([1, 1, 1])
             })
             let (_, peer) = try await makeConnection(on: loop, recorder, sendBuffer: 4_096)
             try peer.send([1])
-            await recorder.log.wait { !$0.isEmpty }
+            await recorder.log.until { !$0.isEmpty }
             // Nobody reads this; closing at once would reset the connection and lose the answer.
             try peer.send([2, 3, 4])
             #expect(try peer.receive(300_000) == [UInt8](repeating: 9, count: 200_000))
             peer.socket.close()
             #expect(await recorder.closed() == .local)
-            #expect(recorder.log.events.count == 2)
+            #expect(recorder.log.values.count == 2)
         }
     }
 
     @Test("A peer that does not take the last bytes is reset in time")
     func finishTimesOut() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder, sendBuffer: 4_096)
             await loop.perform {
                 connection.value.send([UInt8](repeating: 9, count: 500_000))
@@ -265,7 +268,7 @@ import Testing
     @Test("A peer that never ends is closed in time after everything was sent")
     func lingeringTimesOut() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             await loop.perform {
                 connection.value.send([1, 2])
@@ -281,17 +284,17 @@ import Testing
     @Test("Paused reading leaves bytes with the system until it is resumed")
     func pauses() async throws {
         try await withLoop { loop in
-            let recorder = Recorder()
+            let recorder = ConnectionRecorder()
             let (connection, peer) = try await makeConnection(on: loop, recorder)
             await loop.perform { connection.value.pauseReading() }
             try peer.send([1, 2, 3])
             for _ in 0..<3 { await loop.perform {} }
-            #expect(recorder.log.events.isEmpty)
+            #expect(recorder.log.values.isEmpty)
             await loop.perform {
                 #expect(connection.value.isReadingPaused)
                 connection.value.resumeReading()
             }
-            await recorder.log.wait { $0 == [.received(3)] }
+            await recorder.log.until { $0 == [.received(3)] }
             peer.socket.close()
         }
     }
@@ -300,7 +303,7 @@ import Testing
     func closesInside() async throws {
         try await withLoop { loop in
             let depth = Atomic(0)
-            let recorder = Recorder(onReceive: { connection, _ in
+            let recorder = ConnectionRecorder(onReceive: { connection, _ in
                 depth.add(1, ordering: .relaxed)
                 connection.close()
                 connection.close()
@@ -313,7 +316,7 @@ import Testing
             let (_, peer) = try await makeConnection(on: loop, recorder)
             try peer.send([1, 2, 3])
             #expect(await recorder.closed() == .local)
-            #expect(recorder.log.events == [.received(3), .closed(.local)])
+            #expect(recorder.log.values == [.received(3), .closed(.local)])
             #expect(try peer.receive(1).isEmpty)
             peer.socket.close()
         }
@@ -322,13 +325,13 @@ import Testing
     @Test("A loop that ends closes its connections and tells why")
     func loopEnds() async throws {
         let loop = try EventLoop(name: "ending")
-        let recorders = (0..<10).map { _ in Recorder() }
+        let recorders = (0..<10).map { _ in ConnectionRecorder() }
         var peers: [Peer] = []
         for recorder in recorders { peers.append(try await makeConnection(on: loop, recorder).peer) }
         loop.shutdown()
         await loop.ended()
         for (recorder, peer) in zip(recorders, peers) {
-            #expect(recorder.log.events == [.closed(.loopEnded)])
+            #expect(recorder.log.values == [.closed(.loopEnded)])
             #expect(try peer.receive(1).isEmpty)
             peer.socket.close()
         }
@@ -338,9 +341,9 @@ import Testing
     func frees() async throws {
         try await withLoop { loop in
             weak var connection: Connection?
-            weak var delegate: Recorder?
+            weak var delegate: ConnectionRecorder?
             do {
-                let recorder = Recorder()
+                let recorder = ConnectionRecorder()
                 delegate = recorder
                 let made = try await makeConnection(on: loop, recorder)
                 connection = made.connection.value
@@ -356,7 +359,7 @@ import Testing
     @Test("Many connections are echoed at once")
     func manyConnections() async throws {
         try await withLoop { loop in
-            let recorder = Recorder(onReceive: { $0.send($1) })
+            let recorder = ConnectionRecorder(onReceive: { $0.send($1) })
             var peers: [Peer] = []
             for _ in 0..<100 { peers.append(try await makeConnection(on: loop, recorder).peer) }
             for round in 0..<5 as Range<UInt8> {
@@ -364,7 +367,7 @@ import Testing
                 for (index, peer) in peers.enumerated() { #expect(try peer.receive(2) == [round, UInt8(index)]) }
             }
             for peer in peers { peer.socket.close() }
-            await recorder.log.wait { events in events.count { $0 == .closed(.peerFinished) } == 100 }
+            await recorder.log.until { events in events.count { $0 == .closed(.peerFinished) } == 100 }
             #expect(await loop.perform { loop.load.watches } == 0)
         }
     }

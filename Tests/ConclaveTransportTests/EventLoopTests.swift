@@ -9,32 +9,32 @@ import Testing
     @Test("Work runs on the loop in the order of submission")
     func submits() async throws {
         try await withLoop { loop in
-            let log = Log<Int>()
+            let log = Heard<Int>()
             #expect(!loop.isCurrent)
             for number in 0..<3_000 {
                 loop.submit {
-                    log.append(number)
-                    if !loop.isCurrent { log.append(-1) }
+                    log.put(number)
+                    if !loop.isCurrent { log.put(-1) }
                 }
             }
             await loop.perform {}
-            #expect(log.events == Array(0..<3_000))
+            #expect(log.values == Array(0..<3_000))
         }
     }
 
     @Test("Work from many threads all runs, that of each thread in order")
     func manyThreads() async throws {
         try await withLoop { loop in
-            let log = Log<(thread: Int, number: Int)>()
+            let log = Heard<(thread: Int, number: Int)>()
             let threads = try (0..<4).map { thread in
                 try ThreadHandle(name: "submitter") {
-                    for number in 0..<1_000 { loop.submit { log.append((thread, number)) } }
+                    for number in 0..<1_000 { loop.submit { log.put((thread, number)) } }
                 }
             }
             for thread in threads { thread.join() }
             await loop.perform {}
             for thread in 0..<4 {
-                #expect(log.events.filter { $0.thread == thread }.map(\.number) == Array(0..<1_000))
+                #expect(log.values.filter { $0.thread == thread }.map(\.number) == Array(0..<1_000))
             }
         }
     }
@@ -42,19 +42,19 @@ import Testing
     @Test("Timers run by deadline, past ones at once, cancelled ones never and free at once")
     func timers() async throws {
         try await withLoop { loop in
-            let log = Log<String>()
+            let log = Heard<String>()
             await loop.perform {
                 let now = loop.now
-                loop.schedule(at: now.advanced(byMilliseconds: 3)) { log.append("third") }
-                loop.schedule(at: .start) { log.append("first") }
-                loop.schedule(at: now.advanced(byMilliseconds: 1)) { log.append("second") }
-                let token = loop.schedule(at: now) { log.append("never") }
+                loop.schedule(at: now.advanced(byMilliseconds: 3)) { log.put("third") }
+                loop.schedule(at: .start) { log.put("first") }
+                loop.schedule(at: now.advanced(byMilliseconds: 1)) { log.put("second") }
+                let token = loop.schedule(at: now) { log.put("never") }
                 loop.cancel(token)
                 loop.cancel(token)
                 #expect(loop.load.timers == 3)
             }
-            await log.wait { $0.last == "third" }
-            #expect(log.events == ["first", "second", "third"])
+            await log.until { $0.last == "third" }
+            #expect(log.values == ["first", "second", "third"])
             #expect(await loop.perform { loop.load.timers } == 0)
         }
     }
@@ -88,9 +88,9 @@ import Testing
             let handler = Told()
             let token = try await loop.perform { try loop.watch(left.descriptor, for: .readable, handler: handler) }
             _ = right.send([1], from: 0)
-            await handler.log.wait { !$0.isEmpty }
-            await withCheckedContinuation { waiter in
-                loop.submit { loop.schedule(at: loop.now) { waiter.resume() } }
+            await handler.log.until { !$0.isEmpty }
+            let _: Void = try await awaitCallback { finish in
+                loop.submit { loop.schedule(at: loop.now) { finish(()) } }
             }
             isStopped.store(true, ordering: .relaxed)
             await loop.perform {
@@ -104,15 +104,15 @@ import Testing
     @Test("Hooks run at the end of each turn until they are removed")
     func hooks() async throws {
         try await withLoop { loop in
-            let log = Log<String>()
-            let token = await loop.perform { loop.beforeWaiting { log.append("hook") } }
-            await loop.perform { log.append("work") }
-            await log.wait { $0.suffix(2) == ["work", "hook"] }
+            let log = Heard<String>()
+            let token = await loop.perform { loop.beforeWaiting { log.put("hook") } }
+            await loop.perform { log.put("work") }
+            await log.until { $0.suffix(2) == ["work", "hook"] }
             await loop.perform { loop.remove(token) }
-            let count = log.events.count
+            let count = log.values.count
             await loop.perform {}
             await loop.perform {}
-            #expect(log.events.count == count)
+            #expect(log.values.count == count)
         }
     }
 
@@ -121,18 +121,18 @@ import Testing
         try await withLoop { loop in
             let (first, firstPeer) = try Socket.pair()
             let (second, secondPeer) = try Socket.pair()
-            let log = Log<String>()
+            let log = Heard<String>()
             // Whoever is told first removes the other and reuses its slot for a descriptor that is not ready.
             let (quiet, quietPeer) = try Socket.pair()
             await loop.perform {
                 let tokens = Confined<[WatchToken]>([])
                 for (index, socket) in [first, second].enumerated() {
                     let handler = Closures { _ in
-                        log.append("told")
+                        log.put("told")
                         loop.remove(tokens.value[index])
                         loop.remove(tokens.value[1 - index])
                         _ = try? loop.watch(
-                            quiet.descriptor, for: .readable, handler: Closures { _ in log.append("wrong") })
+                            quiet.descriptor, for: .readable, handler: Closures { _ in log.put("wrong") })
                     }
                     tokens.value.append(try! loop.watch(socket.descriptor, for: .readable, handler: handler))
                 }
@@ -140,12 +140,12 @@ import Testing
                 _ = firstPeer.send([1], from: 0)
                 _ = secondPeer.send([1], from: 0)
             }
-            await log.wait { !$0.isEmpty }
+            await log.until { !$0.isEmpty }
             await loop.perform {}
             await loop.perform {}
-            #expect(log.events == ["told"])
+            #expect(log.values == ["told"])
             _ = quietPeer.send([1], from: 0)
-            await log.wait { $0.last == "wrong" }
+            await log.until { $0.last == "wrong" }
             loop.shutdown()
             await loop.ended()
             for socket in [first, firstPeer, second, secondPeer, quiet, quietPeer] { socket.close() }
@@ -160,14 +160,14 @@ import Testing
             let token = try await loop.perform { try loop.watch(left.descriptor, for: [], handler: handler) }
             _ = right.send([1], from: 0)
             await loop.perform {}
-            #expect(handler.log.events.isEmpty)
+            #expect(handler.log.values.isEmpty)
             await loop.perform { loop.update(token, to: .readable) }
-            await handler.log.wait { $0 == [.readable, .readable, .readable] || $0.count > 3 }
+            await handler.log.until { $0 == [.readable, .readable, .readable] || $0.count > 3 }
             await loop.perform {
                 loop.update(token, to: [.readable, .writable])
                 loop.update(token, to: [.readable, .writable])
             }
-            await handler.log.wait { $0.last == [.readable, .writable] }
+            await handler.log.until { $0.last == [.readable, .writable] }
             await loop.perform {
                 loop.remove(token)
                 loop.remove(token)
@@ -183,12 +183,12 @@ import Testing
     func shutdown() async throws {
         let loop = try EventLoop(name: "ending")
         let (left, right) = try Socket.pair()
-        let log = Log<String>()
+        let log = Heard<String>()
         final class Ending: ReadinessHandler {
-            let log: Log<String>
-            init(_ log: Log<String>) { self.log = log }
+            let log: Heard<String>
+            init(_ log: Heard<String>) { self.log = log }
             func ready(_ readiness: Readiness) {}
-            func abandoned() { log.append("abandoned") }
+            func abandoned() { log.put("abandoned") }
         }
         final class Payload: Sendable {}
         weak var payload: Payload?
@@ -199,16 +199,16 @@ import Testing
                 _ = try loop.watch(left.descriptor, for: .readable, handler: Ending(log))
                 loop.schedule(at: .distantFuture) { _ = held }
                 loop.submit {
-                    log.append("before")
+                    log.put("before")
                     loop.shutdown()
-                    loop.submit { loop.submit { log.append("after") } }
+                    loop.submit { loop.submit { log.put("after") } }
                 }
             }
         }
         await loop.ended()
         loop.join()
-        await log.wait { $0.contains("after") }
-        #expect(log.events == ["before", "abandoned", "after"])
+        await log.until { $0.contains("after") }
+        #expect(log.values == ["before", "abandoned", "after"])
         #expect(payload == nil)
         #expect(!loop.isCurrent)
         loop.shutdown()
@@ -220,18 +220,18 @@ import Testing
     @Test("After the end work still runs, one item at a time")
     func afterTheEnd() async throws {
         let loop = try EventLoop(name: "ended")
-        let log = Log<Int>()
+        let log = Heard<Int>()
         loop.shutdown()
         await loop.ended()
         await withTaskGroup(of: Void.self) { group in
             for _ in 0..<200 {
                 group.addTask {
                     // Not in one step: two at a time would lose some.
-                    await loop.perform { log.append(log.events.count) }
+                    await loop.perform { log.put(log.values.count) }
                 }
             }
         }
-        #expect(log.events == Array(0..<200))
+        #expect(log.values == Array(0..<200))
         let isCurrent = await loop.perform { loop.isCurrent }
         #expect(isCurrent)
         let error = await loop.perform { () -> SystemError? in
@@ -278,8 +278,8 @@ import Testing
 }
 
 private final class Told: ReadinessHandler, Sendable {
-    let log = Log<Readiness>()
-    func ready(_ readiness: Readiness) { log.append(readiness) }
+    let log = Heard<Readiness>()
+    func ready(_ readiness: Readiness) { log.put(readiness) }
     func abandoned() {}
 }
 

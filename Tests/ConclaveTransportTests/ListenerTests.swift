@@ -5,6 +5,7 @@ import Foundation
 import Synchronization
 import TestLanes
 import Testing
+import TransportFixtures
 
 @Suite(.live, .serialized) struct ListenerTests {
     private enum Event: Equatable, Sendable {
@@ -14,8 +15,8 @@ import Testing
 
     /// A server that echoes.
     private func makeServer(
-        on loop: EventLoop, _ log: Log<Event>, reservedCount: Int = 0,
-        recorder: Recorder = Recorder(onReceive: { $0.send($1) }),
+        on loop: EventLoop, _ log: Heard<Event>, reservedCount: Int = 0,
+        recorder: ConnectionRecorder = ConnectionRecorder(onReceive: { $0.send($1) }),
         acceptOne: @escaping @Sendable (Socket) -> Socket.AcceptResult = { $0.accept() }
     ) async throws -> (listener: Confined<Listener>, address: SocketAddress) {
         let socket = try Socket.listen(on: .loopback(port: 0))
@@ -24,9 +25,9 @@ import Testing
             Confined(
                 try Listener(
                     loop: loop, socket: socket, reservedCount: reservedCount, acceptOne: acceptOne,
-                    onShortage: { log.append(.shortage($0, closed: $1)) },
+                    onShortage: { log.put(.shortage($0, closed: $1)) },
                     onAccept: { socket, peer in
-                        log.append(.accepted(peer))
+                        log.put(.accepted(peer))
                         _ = try? Connection(loop: loop, socket: socket, peerAddress: peer, delegate: recorder)
                     }))
         }
@@ -36,13 +37,13 @@ import Testing
     @Test("Connections are accepted with their address, and outlive the listener")
     func accepts() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
+            let log = Heard<Event>()
             let (listener, address) = try await makeServer(on: loop, log)
             #expect(await loop.perform { listener.value.address } == address)
             let peer = try Peer(connectingTo: address)
             try peer.send([1, 2])
             #expect(try peer.receive(2) == [1, 2])
-            #expect(log.events == [.accepted(peer.socket.localAddress)])
+            #expect(log.values == [.accepted(peer.socket.localAddress)])
             await loop.perform {
                 listener.value.close()
                 listener.value.close()
@@ -59,13 +60,13 @@ import Testing
     @Test("A connector connects, is refused, times out, or is cancelled in silence")
     func connectors() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
+            let log = Heard<Event>()
             let (listener, address) = try await makeServer(on: loop, log)
-            let connect = { (address: SocketAddress, timeout: Int64) async -> Result<Socket, SystemError> in
-                await withCheckedContinuation { waiter in
+            let connect = { (address: SocketAddress, timeout: Int64) async throws -> Result<Socket, SystemError> in
+                try await awaitCallback { finish in
                     loop.submit {
                         Connector.connect(on: loop, to: address, timeoutMilliseconds: timeout) {
-                            waiter.resume(returning: $0)
+                            finish($0)
                         }
                     }
                 }
@@ -81,7 +82,7 @@ import Testing
             }
             let deaf = try Socket.bound(to: .loopback(port: 0))
             defer { deaf.close() }
-            guard case .failure(let refused) = await connect(try #require(deaf.localAddress), 60_000) else {
+            guard case .failure(let refused) = try await connect(try #require(deaf.localAddress), 60_000) else {
                 Issue.record("connected to nobody")
                 return
             }
@@ -92,7 +93,7 @@ import Testing
             var waiting: [Socket] = []
             var last = Result<Socket, SystemError>.failure(SystemError("none"))
             for _ in 0..<4 {
-                last = await connect(fullAddress, 20)
+                last = try await connect(fullAddress, 20)
                 if case .success(let socket) = last { waiting.append(socket) } else { break }
             }
             guard case .failure(let late) = last else {
@@ -108,7 +109,7 @@ import Testing
     @Test("Without descriptors the listener pauses, closes those who wait, serves the others on and comes back")
     func shortage() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
+            let log = Heard<Event>()
             let isShort = Atomic(false)
             let failures = Atomic(0)
             // While short, every first call fails; the second, made with the reserve's number, works.
@@ -124,8 +125,8 @@ import Testing
             isShort.store(true, ordering: .relaxed)
             let dropped = try Peer(connectingTo: address)
             #expect(try dropped.receive(1).isEmpty)
-            await log.wait { $0.contains(.shortage(.tooManyOpenFiles, closed: 1)) }
-            #expect(log.events.count { $0 == .shortage(.tooManyOpenFiles, closed: 1) } == 1)
+            await log.until { $0.contains(.shortage(.tooManyOpenFiles, closed: 1)) }
+            #expect(log.values.count { $0 == .shortage(.tooManyOpenFiles, closed: 1) } == 1)
             try served.send([2])
             #expect(try served.receive(1) == [2])
             isShort.store(false, ordering: .relaxed)
@@ -139,7 +140,7 @@ import Testing
     @Test("Whoever would take one of the last descriptors finds the connection closed at once")
     func reserved() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
+            let log = Heard<Event>()
             // With all of them reserved there is none for anybody.
             let (_, address) = try await makeServer(on: loop, log, reservedCount: .max)
             for _ in 0..<2 {
@@ -148,7 +149,7 @@ import Testing
                 refused.socket.close()
             }
             // Both at once, if the second came before the first was told.
-            await log.wait {
+            await log.until {
                 $0.allSatisfy { if case .shortage(.tooManyOpenFiles, _) = $0 { true } else { false } }
                     && $0.reduce(0) { if case .shortage(_, let closed) = $1 { $0 + closed } else { $0 } } == 2
             }
@@ -160,7 +161,7 @@ import Testing
     @Test("A connection that is given up while it waits is no reason to rest")
     func aborted() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
+            let log = Heard<Event>()
             let calls = Atomic(0)
             let (_, address) = try await makeServer(on: loop, log) { socket in
                 calls.add(1, ordering: .relaxed).newValue == 1 ? .aborted : socket.accept()
@@ -168,7 +169,7 @@ import Testing
             let peer = try Peer(connectingTo: address)
             try peer.send([1])
             #expect(try peer.receive(1) == [1])
-            #expect(log.events.count == 1)
+            #expect(log.values.count == 1)
             peer.socket.close()
         }
     }
@@ -176,8 +177,8 @@ import Testing
     @Test("Two thousand connections opened and dropped leave no descriptor behind")
     func noLeak() async throws {
         try await withLoop { loop in
-            let log = Log<Event>()
-            let recorder = Recorder(onReceive: { $0.send($1) })
+            let log = Heard<Event>()
+            let recorder = ConnectionRecorder(onReceive: { $0.send($1) })
             let (_, address) = try await makeServer(on: loop, log, recorder: recorder)
             let served = { (peer: Peer) throws in
                 try peer.send([1])
@@ -188,7 +189,7 @@ import Testing
                 if round % 2 == 0 { for peer in peers { try served(peer) } }
                 for (index, peer) in peers.enumerated() { index % 3 == 0 ? peer.socket.reset() : peer.socket.close() }
             }
-            await recorder.log.wait { events in
+            await recorder.log.until { events in
                 events.count {
                     if case .closed = $0 { true } else { false }
                 } == 2_000

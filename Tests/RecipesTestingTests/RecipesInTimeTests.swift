@@ -85,7 +85,7 @@ struct RecipesInTimeTests {
         try await withTestEnsemble(servers: 1) { ensemble in
             let side = Agreement<String>(try await ensemble.connect(options: Self.patient), at: "/a")
             let first = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(3_600)) }
-            while try await side.status(of: "1") == nil { await Task.yield() }
+            try await until { try await side.status(of: "1") != nil }
             first.cancel()
             _ = await first.result
             let second = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(1)) }

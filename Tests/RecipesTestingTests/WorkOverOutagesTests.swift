@@ -18,13 +18,6 @@ struct WorkOverOutagesTests {
         for await _ in session.states {}
     }
 
-    private static func until(_ condition: () async throws -> Bool) async throws {
-        while try await !condition() {
-            try Task.checkCancellation()
-            await Task.yield()
-        }
-    }
-
     @Test("Whoever waits for an item, for room or for a connection goes on with the next session")
     func queues() async throws {
         try await withTestEnsemble(servers: 1) { servers in
@@ -38,7 +31,7 @@ struct WorkOverOutagesTests {
             async let taken = empty.take()
             async let put: Void = full.put(contentsOf: ["second", "third"])
             for line in ["/empty-state/takers", "/full-state/putters"] {
-                try await Self.until { try await other.exists(line)?.numChildren == 1 }
+                try await until { try await other.exists(line)?.numChildren == 1 }
             }
             let session = ensemble.session
             try await servers.cutOff(session)
@@ -59,7 +52,7 @@ struct WorkOverOutagesTests {
             let (ensemble, client) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
             let other = DoubleBarrier(client, at: "/round", count: 2)
             async let entering = DoubleBarrier(ensemble, at: "/round", count: 2).enter()
-            try await Self.until { try await other.members() == 1 }
+            try await until { try await other.members() == 1 }
             var session = ensemble.session
             try await servers.cutOff(session)
             try await Self.lose(session, servers)

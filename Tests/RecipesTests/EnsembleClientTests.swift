@@ -95,7 +95,7 @@ struct EnsembleClientTests {
             let end = Mailbox<Void>()
             let service = Task {
                 try await ensemble.run {
-                    await end.next()
+                    try await end.next()
                     if throwing { throw CancellationError() }
                 }
             }
@@ -155,9 +155,9 @@ struct EnsembleClientTests {
                     return .competeAgain
                 }
             }
-            let first = await terms.next()
+            let first = try await terms.next()
             try await Self.loseSession(of: ensemble)
-            #expect(await terms.next() > first)
+            #expect(try await terms.next() > first)
             service.cancel()
             _ = await service.result
         }
@@ -231,9 +231,9 @@ struct EnsembleClientTests {
                     _ = try await term.lost()
                 }
             }
-            let first = await terms.next()
+            let first = try await terms.next()
             try await Self.loseSession(of: ensemble)
-            #expect(await terms.next() > first)
+            #expect(try await terms.next() > first)
             service.cancel()
             _ = await service.result
 
@@ -277,9 +277,9 @@ struct EnsembleClientTests {
                     if delivery.count == 1 { _ = try await delivery.lost() }
                 }
             }
-            #expect(await deliveries.next() == 1)
+            #expect(try await deliveries.next() == 1)
             try await Self.loseSession(of: ensemble)
-            #expect(await deliveries.next() == 2)
+            #expect(try await deliveries.next() == 2)
             while try await queue.count() > 0 {}
             service.cancel()
             _ = await service.result
@@ -298,9 +298,9 @@ struct EnsembleClientTests {
                     _ = try await share.grant.lost()
                 }
             }
-            let first = await shares.next()
+            let first = try await shares.next()
             try await Self.loseSession(of: ensemble)
-            #expect(await shares.next() > first)
+            #expect(try await shares.next() > first)
             service.cancel()
             _ = await service.result
         }

@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import Synchronization
 import TestFixtures
 import TestLanes
 import Testing
@@ -10,30 +9,10 @@ import Testing
 /// What instruments hear of recipes.
 @Suite("Recipes and instruments", .onServer, .live)
 struct InstrumentsTests {
-    /// Writes down what it hears, in the order in which it hears it.
-    private final class Recorder: ClientInstruments {
-        @TaskLocal static var span = "-"
-        private let lines = Mutex<[String]>([])
-
-        var heard: [String] { lines.withLock { $0 } }
-
-        func happened(_ event: RecipeEvent) {
-            lines.withLock { $0.append("\(event.recipe) \(event.kind.rawValue)") }
-        }
-
-        func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)? {
-            if call.name == "setData" { lines.withLock { $0.append("\(call.name) in \(Self.span)") } }
-            return nil
-        }
-
-        func within(_ step: RecipeStep, _ body: @Sendable () async -> (any Error)?) async {
-            _ = await Self.$span.withValue(step.name) { await body() }
-        }
-    }
-
-    private static func run(_ body: @Sendable (Live, ZooKeeperClient, Recorder) async throws -> Void) async throws {
+    private static func run(_ body: @Sendable (Live, ZooKeeperClient, ClientRecorder) async throws -> Void) async throws
+    {
         try await Live.run { live in
-            let recorder = Recorder()
+            let recorder = ClientRecorder()
             try await body(live, live.connect(options: .init(instruments: recorder)), recorder)
         }
     }
@@ -75,4 +54,9 @@ struct InstrumentsTests {
             #expect(recorder.heard == ["queue item granted", "queue item released"])
         }
     }
+}
+
+extension ClientRecorder {
+    /// The timeline without the calls that recipes make for themselves.
+    fileprivate var heard: [String] { timeline.values.filter { !$0.contains(" in ") || $0.hasPrefix("setData in ") } }
 }

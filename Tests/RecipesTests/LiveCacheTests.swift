@@ -11,8 +11,8 @@ struct LiveCacheTests {
     static func text(_ node: CachedNode?) -> String? { node.map { String(decoding: $0.bytes, as: UTF8.self) } }
 
     /// Reads changes until one is the expected one.
-    static func until(
-        _ changes: inout CacheChanges.AsyncIterator, _ isExpected: (CacheChange) -> Bool
+    static func skip(
+        _ changes: inout CacheChanges.AsyncIterator, until isExpected: (CacheChange) -> Bool
     ) async throws {
         while let change = try await changes.next() {
             if isExpected(change) { return }
@@ -63,9 +63,9 @@ struct LiveCacheTests {
             try await writer.setData(at: live.path, to: [1])
             try await writer.setData(at: live.path + "/a/deeper", to: [1])
             try await writer.setData(at: live.path + "/n7", to: [1])
-            try await Self.until(&changes) { _ in cache["n7"]?.bytes == [1] && cache.count == 51 }
+            try await Self.skip(&changes) { _ in cache["n7"]?.bytes == [1] && cache.count == 51 }
             for number in 0..<50 { try await writer.delete(live.path + "/n\(number)") }
-            try await Self.until(&changes) { _ in cache.count == 1 }
+            try await Self.skip(&changes) { _ in cache.count == 1 }
             #expect(cache["a"] != nil)
         }
     }
@@ -169,16 +169,16 @@ struct LiveCacheTests {
             }
             let content = expected
             var changes = whole.changes.makeAsyncIterator()
-            try await Self.until(&changes) { _ in
+            try await Self.skip(&changes) { _ in
                 Dictionary(uniqueKeysWithValues: whole.nodes.map { ($0.path, $0.bytes) }) == content
             }
             var listed = children.changes.makeAsyncIterator()
             let listing = content.filter { $0.key.split(separator: "/").count == 2 }
-            try await Self.until(&listed) { _ in
+            try await Self.skip(&listed) { _ in
                 Dictionary(uniqueKeysWithValues: children.nodes.map { ($0.path, $0.bytes) }) == listing
             }
             var single = root.changes.makeAsyncIterator()
-            try await Self.until(&single) { _ in root.node?.bytes == content[live.path] }
+            try await Self.skip(&single) { _ in root.node?.bytes == content[live.path] }
         }
     }
 
@@ -195,12 +195,12 @@ struct LiveCacheTests {
             for round in 0..<3 {
                 try await writer.ensurePath(live.path + "/a/b")
                 try await writer.create(live.path + "/a/c", [1])
-                try await Self.until(&changes) { _ in core.count == 4 && core.node(at: live.path + "/a/c")?.bytes == [1]
+                try await Self.skip(&changes) { _ in core.count == 4 && core.node(at: live.path + "/a/c")?.bytes == [1]
                 }
                 try await writer.setData(at: live.path + "/a/c", to: [2])
-                try await Self.until(&changes) { _ in core.node(at: live.path + "/a/c")?.bytes == [2] }
+                try await Self.skip(&changes) { _ in core.node(at: live.path + "/a/c")?.bytes == [2] }
                 try await writer.deleteSubtree(round == 1 ? live.path : live.path + "/a")
-                try await Self.until(&changes) { _ in core.count == (round == 1 ? 0 : 1) }
+                try await Self.skip(&changes) { _ in core.count == (round == 1 ? 0 : 1) }
             }
         }
     }
@@ -213,7 +213,7 @@ struct LiveCacheTests {
             try await client.create(live.path, [9])
             let cache = SubtreeCache(client, at: live.path)
             var changes = cache.changes.makeAsyncIterator()
-            try await Self.until(&changes) { $0 == .status(.current) }
+            try await Self.skip(&changes) { $0 == .status(.current) }
             let before = ContinuousClock.now
             relay.stop()
             guard case .status(.stale(let since))? = try await changes.next() else { throw Missed() }

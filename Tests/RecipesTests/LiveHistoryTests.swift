@@ -107,7 +107,7 @@ struct LiveHistoryTests {
                     #expect(history.map(\.version) == (0..<Int32(published)).reversed(), "\(fault) at step \(step)")
                     #expect(try await observer.current() == history.first, "\(fault) at step \(step)")
                     // Requests fail until the next connection; the step count begins with a working one.
-                    while (try? await client.sync()) == nil {}
+                    try await until { (try? await client.sync()) != nil }
                     guard trigger.hasFired else { break }
                 }
             }
@@ -313,7 +313,7 @@ struct LiveHistoryTests {
                     #expect(try await observer.current()?.number == new.number, "step \(step)")
                 } catch let error as ZooKeeperError where error.code == .connectionLoss {
                     // Then the outcome is not known here.
-                    while (try? await client.sync()) == nil {}
+                    try await until { (try? await client.sync()) != nil }
                 }
                 if let now = try await observer.current() {
                     #expect(Set(now.values.values).count == 1 && now.values.count == 3, "step \(step)")

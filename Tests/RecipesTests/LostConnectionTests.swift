@@ -72,7 +72,7 @@ struct LostConnectionTests {
             for _ in 0..<3 {
                 relay.drop()
                 // The answer comes over the next connection.
-                while (try? await client.sync()) == nil {}
+                try await until { (try? await client.sync()) != nil }
             }
             await grant.release()
             let next = try await waiting.value
@@ -89,7 +89,7 @@ struct LostConnectionTests {
             let lock = DistributedLock(client, at: live.path)
             try await lock.withLock { grant in
                 relay.drop()
-                while (try? await client.sync()) == nil {}
+                try await until { (try? await client.sync()) != nil }
                 #expect(grant.isHeld)
                 try await grant.guarded([.check(grant.path)])
             }

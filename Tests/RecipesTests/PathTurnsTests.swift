@@ -1,11 +1,12 @@
 import ConclaveClient
 import Synchronization
+import TestLanes
 import Testing
 
 @testable import Recipes
 
 /// Two clean-ups of one client at one path deleted another client's node: seed 309 of the simulator's profile `network`, with all recipes.
-@Suite("Turns at a path")
+@Suite("Turns at a path", .live)
 struct PathTurnsTests {
     private final class Owner: Sendable {
         private let state = Mutex((working: 0, most: 0))

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveSystem
+import TestLanes
 import Testing
 
 @testable import Recipes
@@ -95,7 +96,7 @@ struct CounterBlockTests {
     }
 }
 
-@Suite("Something that happens once")
+@Suite("Something that happens once", .live)
 struct SignalTests {
     @Test("The first value wins and everybody gets it, before and after")
     func firstWins() async throws {

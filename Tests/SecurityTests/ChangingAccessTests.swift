@@ -5,9 +5,9 @@ import ConclaveServer
 import ConclaveSystem
 import ConclaveTLS
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 @testable import ConclaveReplica
 

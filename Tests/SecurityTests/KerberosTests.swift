@@ -46,7 +46,7 @@ struct KerberosTests {
             let steps = Mailbox<KerberosStep>()
             let conversation = KerberosConversation(dialling: "zookeeper", at: "localhost", keytab: "/nowhere")
             KerberosWorker(limit: limit).step(conversation, []) { steps.put($0) }
-            #expect("\(await steps.next())".hasPrefix(limit == 0 ? "busy" : "failed"))
+            #expect("\(try await steps.next())".hasPrefix(limit == 0 ? "busy" : "failed"))
         }
     }
 }

@@ -6,6 +6,7 @@ import ConclaveTransport
 import TestFixtures
 import TestLanes
 import Testing
+import ToolFixtures
 
 @testable import ConclaveClient
 
@@ -22,15 +23,9 @@ struct SecureServerTests {
 
     init() throws { authority = try Authority() }
 
-    private final class Failures: ClientInstruments {
-        let heard = Heard<String>()
-        func happened(_ event: ClientEvent) { heard.put("\(event)") }
-        func until(saying text: String) async { await heard.until { $0.contains { $0.contains(text) } } }
-    }
-
     /// A client that tries again and again, and what it tells.
-    private func trying(_ server: String, _ tls: ZooKeeperClient.TLS?) throws -> (EnsembleClient, Failures) {
-        let failures = Failures()
+    private func trying(_ server: String, _ tls: ZooKeeperClient.TLS?) throws -> (EnsembleClient, ClientRecorder) {
+        let failures = ClientRecorder()
         let client = try EnsembleClient(
             connectingTo: server, options: .init(tls: tls, connectTimeout: .seconds(150), instruments: failures))
         _ = client.session
@@ -84,7 +79,7 @@ struct SecureServerTests {
                         loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", tls: source
                     ) { if case .answered(let hasQuorum) = $0 { answers.put(hasQuorum) } else { answers.put(false) } }
                 }
-                if await answers.next() { return }
+                if try await answers.next() { return }
             }
             Issue.record("the server never said that it has a quorum")
         }
@@ -222,4 +217,9 @@ struct SecureServerTests {
             #expect(await run("acl", "check", "/a", "--tls-cert", keys + "/client-shop.pem") == (0, ""))
         }
     }
+}
+
+extension ClientRecorder {
+    /// Waits until the client has told its user this reason.
+    fileprivate func until(saying text: String) async { await events.until { $0.contains { "\($0)".contains(text) } } }
 }

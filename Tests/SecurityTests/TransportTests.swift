@@ -6,6 +6,7 @@ import ConclaveTransport
 import Foundation
 import TestLanes
 import Testing
+import TransportFixtures
 
 @Suite("TLS on sockets", .openSSL, .live)
 final class TransportTests: Sendable {
@@ -15,33 +16,17 @@ final class TransportTests: Sendable {
     init() throws { (authority, loop) = (try Authority(), try EventLoop(name: "test")) }
     deinit { loop.shutdown() }
 
-    /// Keeps what comes, and tells it at the end.
-    private final class Recorder: ConnectionDelegate {
-        private var bytes: [UInt8] = []
-        private let end: ([UInt8], CloseReason) -> Void
-
-        init(_ end: @escaping ([UInt8], CloseReason) -> Void = { _, _ in }) { self.end = end }
-
-        func connection(_ connection: Connection, received span: Span<UInt8>) {
-            span.withUnsafeBufferPointer { bytes += $0 }
-        }
-        func connection(_ connection: Connection, closed reason: CloseReason) { end(bytes, reason) }
-    }
-
     @Test("Whichever way bytes are written, only records leave the socket, in order and with an end")
     func nothingPlain() async throws {
-        let results = Mailbox<(wire: [UInt8], plain: String, hasEnded: Bool)>()
+        let received = Heard<[UInt8]>()
+        let recorder = ConnectionRecorder(onReceive: { received.put($1) })
         let texts = ["secret-a", "secret-b", "secret-c", String(repeating: "secret-d", count: 100_000), "secret-e"]
-        try await loop.perform { [self] in
-            var pair = try EnginePair(authority.client(), authority.server())
+        let client = try await loop.perform { [self] in
+            let pair = try EnginePair(authority.client(), authority.server())
             let (near, far) = try Socket.pair()
-            let recorder = Recorder { wire, _ in
-                pair.client.take(wire)
-                results.put((wire, String(decoding: pair.client.plaintext, as: UTF8.self), pair.client.engine.hasEnded))
-            }
             _ = try Connection(loop: loop, socket: far, peerAddress: nil, delegate: recorder)
             let connection = try Connection(
-                loop: loop, socket: near, peerAddress: nil, delegate: Recorder(), tls: pair.server.engine)
+                loop: loop, socket: near, peerAddress: nil, delegate: ConnectionRecorder(), tls: pair.server.engine)
             let parts = texts.map { Array($0.utf8) }
             connection.send(handingOver: parts[0])
             connection.sendLater(parts[1], by: .distantFuture)
@@ -51,8 +36,15 @@ final class TransportTests: Sendable {
             connection.send(parts[4])
             connection.finish(timeoutMilliseconds: 100_000)
             connection.send(parts[0])
+            return LoopConfined(pair.client, on: loop)
         }
-        let (wire, plain, hasEnded) = await results.next()
+        _ = await recorder.closed()
+        let wire = Array(received.values.joined())
+        let (plain, hasEnded) = await loop.perform {
+            var peer = client.withValue { $0 }
+            peer.take(wire)
+            return (String(decoding: peer.plaintext, as: UTF8.self), peer.engine.hasEnded)
+        }
         var position = 0
         while position + 5 < wire.count, wire[position...].starts(with: [0x17, 3, 3]) {
             position += 5 + Int(wire[position + 3]) << 8 + Int(wire[position + 4])
@@ -63,16 +55,17 @@ final class TransportTests: Sendable {
 
     @Test("Plaintext counts towards the limit of a peer that does not read")
     func limit() async throws {
-        let reasons = Mailbox<CloseReason>()
+        let recorder = ConnectionRecorder()
         let (near, far) = try Socket.pair()
         defer { far.close() }
         try await loop.perform { [self] in
             let engine = try EnginePair(authority.client(), authority.server()).server.engine
             let connection = try Connection(
-                loop: loop, socket: near, peerAddress: nil, delegate: Recorder { reasons.put($1) }, tls: engine)
+                loop: loop, socket: near, peerAddress: nil, delegate: recorder, tls: engine)
             for _ in 0..<6 { connection.send([UInt8](repeating: 0, count: 1 << 20)) }
         }
-        #expect("\(await reasons.next())".hasPrefix("outputLimit"))
+        let reason = try #require(await recorder.closed())
+        #expect("\(reason)".hasPrefix("outputLimit"))
     }
 
     /// Accepts peers that have sent these bytes and stall, and tells what becomes of them.

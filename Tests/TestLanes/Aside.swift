@@ -11,12 +11,19 @@ import Musl
 ///
 /// Swift's own pool has a thread per processor: tests of real servers run there too, and would wait until they fail.
 package struct Aside: SuiteTrait, TestTrait, TestScoping {
+    /// Tests that were asked for more seeds or cases than usual can raise the limit.
+    private static let limit = Duration.seconds(
+        60 * (ProcessInfo.processInfo.environment["CONCLAVE_TEST_MINUTES"].flatMap { Int($0) } ?? 60))
+
     package let isRecursive = true
 
     package func provideScope(
         for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void
     ) async throws {
-        try await withTaskExecutorPreference(ComputingThreads.shared) { try await function() }
+        // The limit includes the wait for a thread, which can last as long as all other tests together.
+        try await withWatchdog(for: "\(test.id)", limit: Self.limit) {
+            try await withTaskExecutorPreference(ComputingThreads.shared) { try await function() }
+        }
     }
 }
 

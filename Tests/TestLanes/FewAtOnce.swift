@@ -5,6 +5,9 @@ package import Testing
 /// Swift Testing starts all tests at once. On a few processors hundreds of them then get one turn in many seconds, and
 /// whatever a server, a client or a test allows seconds for fails.
 package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
+    /// How long a cancelled test may take to end.
+    private static let cancellationGrace = Duration.seconds(60)
+
     package let isRecursive = true
     let limit: Duration
 
@@ -15,7 +18,9 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     ) async throws {
         guard testCase != nil else { return try await function() }
         await Turnstile.shared.enter()
-        let failure = await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
+        let failure = await withWatchdog(for: "\(test.id)", limit: limit + Self.cancellationGrace) {
+            await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
+        }
         await Turnstile.shared.leave()
         if let failure { throw failure }
     }

@@ -4,7 +4,7 @@ import Synchronization
 package final class Heard<Value: Sendable>: Sendable {
     private struct State {
         var values: [Value] = []
-        var bells: [AsyncStream<Void>.Continuation] = []
+        var waiters: [AsyncStream<Void>.Continuation] = []
     }
 
     private let state = Mutex(State())
@@ -14,17 +14,17 @@ package final class Heard<Value: Sendable>: Sendable {
     package var values: [Value] { state.withLock(\.values) }
 
     package func put(_ value: Value) {
-        let bells = state.withLock { state in
+        let waiters = state.withLock { state in
             state.values.append(value)
-            return state.bells
+            return state.waiters
         }
-        for bell in bells { bell.yield() }
+        for waiter in waiters { waiter.yield() }
     }
 
     /// Returns when everything that was heard is enough, or the task is cancelled.
     package func until(_ isEnough: ([Value]) -> Bool) async {
-        let (changes, bell) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-        state.withLock { $0.bells.append(bell) }
+        let (changes, waiter) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        state.withLock { $0.waiters.append(waiter) }
         if isEnough(values) { return }
         for await _ in changes where isEnough(values) { return }
     }

@@ -1,33 +1,25 @@
-import Synchronization
-
-/// Hands values from threads to a test, in order.
+/// Hands values from any thread to a test, in order. Each value is received once.
 package final class Mailbox<Value: Sendable>: Sendable {
-    private struct State {
-        var values: [Value] = []
-        var waiters: [CheckedContinuation<Value, Never>] = []
-    }
-
-    private let state = Mutex(State())
+    private let channel = AsyncStream<Value>.makeStream()
 
     package init() {}
 
-    package func put(_ value: Value) {
-        let waiter = state.withLock { state -> CheckedContinuation<Value, Never>? in
-            guard state.waiters.isEmpty else { return state.waiters.removeFirst() }
-            state.values.append(value)
-            return nil
-        }
-        waiter?.resume(returning: value)
-    }
+    package func put(_ value: Value) { channel.continuation.yield(value) }
 
-    package func next() async -> Value {
-        await withCheckedContinuation { waiter in
-            let value = state.withLock { state -> Value? in
-                guard state.values.isEmpty else { return state.values.removeFirst() }
-                state.waiters.append(waiter)
-                return nil
-            }
-            if let value { waiter.resume(returning: value) }
-        }
+    /// Waits for the next value.
+    ///
+    /// - Throws: `CancellationError` if the task is cancelled. The mailbox accepts no more values after that.
+    package func next() async throws -> Value {
+        for await value in channel.stream { return value }
+        throw CancellationError()
     }
+}
+
+/// Waits for the value that `start` passes to a callback. Unlike a bare continuation, this wait can be cancelled.
+package func awaitCallback<Value: Sendable>(_ start: (@escaping @Sendable (Value) -> Void) -> Void) async throws
+    -> Value
+{
+    let mailbox = Mailbox<Value>()
+    start { mailbox.put($0) }
+    return try await mailbox.next()
 }

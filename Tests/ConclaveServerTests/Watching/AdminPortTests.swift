@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -4,6 +4,7 @@ import ConclaveServer
 import ConclaveSystem
 import Foundation
 import Recipes
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -21,10 +22,7 @@ import Testing
     }
 
     private func waitFor(_ text: String, at path: String, _ admin: WatchedServer) async throws {
-        while try !admin.ask("/console/recipes?path=" + path).text.contains(text) {
-            try Task.checkCancellation()
-            await Task.yield()
-        }
+        try await until { try admin.ask("/console/recipes?path=" + path).text.contains(text) }
     }
 
     @Test("The recipes for which the tool has no command are recognised as the library makes them")
@@ -73,10 +71,7 @@ import Testing
             #expect(try await value.history().map(\.value) == ["b", "a", "!", "a"])
             #expect(try await value.current()?.value == "b")
             let line = "user=anna,127.0.0.1\tip=127.0.0.1\toperation=create\tznode=/c/history/0000000002"
-            while try !String(contentsOfFile: admin.folder + "/audit.log", encoding: .utf8).contains(line) {
-                try Task.checkCancellation()
-                await Task.yield()
-            }
+            try await until { try String(contentsOfFile: admin.folder + "/audit.log", encoding: .utf8).contains(line) }
         }
     }
 

@@ -32,7 +32,7 @@ import Testing
         let count = calls.load(ordering: .relaxed)
         #expect(count == 1)
         disk.send(7)
-        while await ask() == nil { await Task.yield() }
+        try await until { await ask() != nil }
         #expect(await ask() == [7])
     }
 }

@@ -76,7 +76,10 @@ final class Line: Sendable {
     private var skipped: Duration { state.withLock(\.skipped) }
 
     private func onLoop(_ work: @escaping @Sendable () -> Void) async {
-        await withCheckedContinuation { waiter in system.submit { waiter.resume(returning: work()) } }
+        let done = OneShot<Void>()
+        system.submit { done.fire(work()) }
+        // Cancelled tasks use the line too, and the wait takes only one turn of the loop.
+        await done.outcome()
     }
 
     private final class Runtime: ClientRuntime {

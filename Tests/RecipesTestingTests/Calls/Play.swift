@@ -127,7 +127,7 @@ final class Play {
 
     /// Gives a call the time to make a request. Some make none, so nothing depends on it but how much a play covers.
     func letBegin(_ running: Running) async throws {
-        _ = try await comesTrue(looks: 10) { requests > 0 || running.result != nil }
+        _ = try await comesTrue(polls: 10) { requests > 0 || running.result != nil }
     }
 
     /// Returns when the call has had its answers and asks no more.

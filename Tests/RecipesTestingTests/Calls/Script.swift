@@ -69,7 +69,7 @@ struct Script {
         if ending.isAtOnce { _ = try await play.result(of: running) } else { try await play.letBegin(running) }
         for _ in 0..<3 {
             await play.skipTimeouts()
-            _ = try await comesTrue(looks: 2) { running.result != nil }
+            _ = try await comesTrue(polls: 2) { running.result != nil }
         }
         try await play.expire()
         if !ending.maySucceed { _ = try await play.result(of: running) }
@@ -160,7 +160,7 @@ struct Script {
         if !ending.maySucceed { try await eventually { try await !play.ownNodes().isEmpty || play.row.isOnHandle } }
         try await play.loseSession()
         if ending.maySucceed {
-            if try await comesTrue(looks: 3, { running.result.map(Ending.succeeds.allows) ?? false }) {
+            if try await comesTrue(polls: 3, { running.result.map(Ending.succeeds.allows) ?? false }) {
                 throw Deviation("succeeded although it had to wait")
             }
             try await play.free()

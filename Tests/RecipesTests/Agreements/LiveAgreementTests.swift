@@ -99,7 +99,7 @@ struct LiveAgreementTests {
         try await Live.run { live in
             let side = Agreement<String>(try await live.connect(), at: live.path)
             let proposal = Task { try await side.propose("x", id: "1", to: ["typo"], timeout: Self.long) }
-            while try await side.status(of: "1") == nil { await Task.yield() }
+            try await until { try await side.status(of: "1") != nil }
             await #expect(throws: ZooKeeperError(.notEmpty, path: live.path + "/changes/1")) {
                 try await side.forget("1")
             }

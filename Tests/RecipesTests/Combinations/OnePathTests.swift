@@ -47,7 +47,7 @@ struct OnePathTests {
             let ids = SequentialIDs(client, at: live.path, form: .blocks(of: 5))
             #expect(await refusal { _ = try await ids.next() }?.code == .dataInconsistency)
             async let closing: Void = client.close()
-            while await refusal({ _ = try await ids.next() })?.code == .dataInconsistency {}
+            try await until { await refusal({ _ = try await ids.next() })?.code != .dataInconsistency }
             await closing
         }
     }

@@ -19,7 +19,7 @@ struct SharedTransactionTests {
             guard step.hasPrefix("send transaction") || step.hasPrefix("send setData") else { return }
             writes.change { $0 += 1 }
             await ClientStep.$observer.withValue(nil) {
-                repeat { try? await client.sync() } while begun.value < 64
+                repeat { try? await client.sync() } while begun.value < 64 && !Task.isCancelled
             }
         }) {
             (0..<64).map { number in

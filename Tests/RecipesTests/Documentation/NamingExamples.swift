@@ -77,7 +77,7 @@ struct NamingExamples {
             while owners.count < 2, try await updates.next() != nil {
                 guard let owner = try await client.exists("/services/orders/7")?.ephemeralOwner else { continue }
                 if owners.insert(owner).inserted, owners.count == 1 {
-                    while sessions.value.isEmpty { await Task.yield() }
+                    try await until { !sessions.value.isEmpty }
                     let first = sessions.value[0]
                     try await Live.expire(first)
                     await Live.poke(first)

@@ -25,7 +25,7 @@ struct LiveCommandTests {
 
     /// Returns when a client is known: only then a command waits for it.
     static func waitUntilKnown(_ name: String, _ channel: CommandChannel) async throws {
-        while try await !channel.clients().contains(where: { $0.name == name }) { await Task.yield() }
+        try await until { try await channel.clients().contains(where: { $0.name == name }) }
     }
 
     static func waitUntilComplete(_ number: Int32, _ channel: CommandChannel) async throws -> CommandStatus {
@@ -41,7 +41,7 @@ struct LiveCommandTests {
             let (a, b) = (Shared<[String]>([]), Shared<[String]>([]))
             let first = Self.start("a", try await live.connect(), at: live.path, a)
             let second = Self.start("b", try await live.connect(), at: live.path, b)
-            while try await console.clients().count != 2 { await Task.yield() }
+            try await until { try await console.clients().count == 2 }
             var numbers: [Int32] = []
             for number in 0..<20 { numbers.append(try await console.publish("c\(number)")) }
             #expect(numbers == (0..<20).map { Int32($0) })
@@ -52,7 +52,7 @@ struct LiveCommandTests {
             second.cancel()
             _ = await second.result
             let last = try await console.publish("alone")
-            while try await console.status(of: last)?.acknowledged.count != 1 { await Task.yield() }
+            try await until { try await console.status(of: last)?.acknowledged.count == 1 }
             let pending = try #require(try await console.status(of: last)).pending
             #expect(pending == [.init(client: "b", isOnline: false, hasStarted: false)])
             // Back under its name, it goes on where it was.
@@ -277,7 +277,7 @@ struct LiveCommandTests {
                     return CommandOutcome()
                 }
             }
-            while missed.value.isEmpty { await Task.yield() }
+            try await until { !missed.value.isEmpty }
             #expect(missed.value == [100])
             late.cancel()
             _ = await late.result

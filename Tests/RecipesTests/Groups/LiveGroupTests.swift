@@ -134,7 +134,7 @@ struct LiveGroupTests {
             await second.leave()
             let first = member.incarnation
             // The member may not have armed its watch yet.
-            while (try? await client.removeWatches(at: member.path, kind: .children)) == nil {}
+            try await until { (try? await client.removeWatches(at: member.path, kind: .children)) != nil }
             try await other.delete(member.path)
             while try await other.exists(member.path)?.czxid ?? first == first {}
             #expect(member.isMember)
@@ -194,7 +194,7 @@ struct LiveGroupTests {
             let watching = Group(try await live.connect(), at: live.path)
             var changes = watching.changes.makeAsyncIterator()
             try await group.withMembership(as: "a", payload: [3], beatingEvery: .milliseconds(5)) { member in
-                while try await watching.members().first?.version ?? 0 < 3 { await Task.yield() }
+                try await until { try await watching.members().first?.version ?? 0 >= 3 }
                 try await member.beat()
             }
             #expect(try await watching.members().isEmpty)

@@ -77,9 +77,9 @@ struct LivePartitionerTests {
     }
 
     /// Lets the connection fail and returns when there is another.
-    static func fail(_ fault: LostConnectionTests.Fault, _ relay: Relay, _ client: ZooKeeperClient) async {
+    static func fail(_ fault: LostConnectionTests.Fault, _ relay: Relay, _ client: ZooKeeperClient) async throws {
         fault == .droppedConnection ? relay.drop() : relay.loseNextAnswer()
-        while (try? await client.sync()) == nil {}
+        try await until { (try? await client.sync()) != nil }
     }
 
     static func isBalanced(_ owners: [String: String], over members: Set<String>) -> Bool {
@@ -204,7 +204,7 @@ struct LivePartitionerTests {
         relay.drop()
         try await judge.wait { isBalanced($0, over: ["a"]) }
         let b = start("b", other, live, judge)
-        for fault in LostConnectionTests.Fault.allCases { await fail(fault, relay, client) }
+        for fault in LostConnectionTests.Fault.allCases { try await fail(fault, relay, client) }
         try await judge.wait { isBalanced($0, over: ["a", "b"]) }
         a.cancel()
         _ = await a.result

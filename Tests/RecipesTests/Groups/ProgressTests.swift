@@ -147,7 +147,7 @@ struct LiveProgressTests {
             let board = ProgressBoard(client, at: live.path, interval: .seconds(3_600))
             let worker = try await board.start("a", total: 1_000)
             for _ in 0..<999 { worker.advance() }
-            while try await client.exists(live.path + "/a")?.version != 1 { await Task.yield() }
+            try await until { try await client.exists(live.path + "/a")?.version == 1 }
             for _ in 0..<999 { worker.advance() }
             try await client.sync()
             #expect(try await client.exists(live.path + "/a")?.version == 1)

@@ -76,7 +76,7 @@ struct QueueEndTests {
             let (command, node) = try await follower.next()
             try await follower.acknowledge(command.number, at: node, with: CommandOutcome())
             let running = Task { try await channel.run(as: "a") { _ in CommandOutcome() } }
-            while try await channel.clients().first?.isOnline != true { await Task.yield() }
+            try await until { try await channel.clients().first?.isOnline == true }
             // Many more round trips than it takes to begin a command.
             for _ in 0..<50 { try await client.sync() }
             running.cancel()

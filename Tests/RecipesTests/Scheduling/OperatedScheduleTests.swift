@@ -100,7 +100,7 @@ struct OperatedScheduleTests {
                 client, at: live.path, table, timeLimit: .milliseconds(20), handOverAfter: 2, identity: "sick")
             try await Self.serve(sick) { _ in await ScopeEndTests.untilCancelled() }
             try await Self.serve(Schedule(try await live.connect(), at: live.path, table, identity: "well"))
-            while try await sick.status()?.schedulers.count != 2 { await Task.yield() }
+            try await until { try await sick.status()?.schedulers.count == 2 }
             for count in 1...3 {
                 try await sick.runNow()
                 let status = try await Self.status(client, live.path) {

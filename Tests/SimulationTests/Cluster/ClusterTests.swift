@@ -63,15 +63,14 @@ import Testing
         #expect(report.tallies["moves with writes in flight", default: 0] > 100)
     }
 
-    @Test("the same seed gives the same trace in two processes")
+    @Test("the same seed gives the same trace in two processes", .runs(.simulate))
     func determinism() async throws {
         let sweep = ClusterSweep(.everything, servers: .init(), clients: .init())
         let digest = "\(sweep.run(seed: 7).digest)"
         // Sets and dictionaries hash with another seed there.
-        let tool = try #require(Self.tool, "simulate is built beside the tests")
         let process = Process()
         let output = Pipe()
-        process.executableURL = tool
+        process.executableURL = URL(filePath: BuiltProgram.simulate.path)
         process.arguments = ["--replay", "7", "--profile", "everything", "--lines", "0"]
         process.standardOutput = output
         try process.run()
@@ -79,17 +78,5 @@ import Testing
         process.waitUntilExit()
         #expect(process.terminationStatus == 0)
         #expect(text.contains("trace \(digest)"))
-    }
-
-    /// The tool lies where the tests lie.
-    private static var tool: URL? {
-        let start = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent()
-        var folder = start
-        for _ in 0..<4 {
-            let candidate = folder.appending(path: "simulate")
-            if FileManager.default.isExecutableFile(atPath: candidate.path) { return candidate }
-            folder = folder.deletingLastPathComponent()
-        }
-        return nil
     }
 }

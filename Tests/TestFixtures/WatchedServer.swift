@@ -5,26 +5,26 @@ import Foundation
 import Testing
 
 /// A server with an admin port, and the ways to ask there.
-struct WatchedServer {
-    struct Answer {
-        let status: Int
-        let text: String
+package struct WatchedServer {
+    package struct Answer {
+        package let status: Int
+        package let text: String
 
-        var body: String { text.components(separatedBy: "\r\n\r\n").last ?? "" }
-        var object: [String: Any] {
+        package var body: String { text.components(separatedBy: "\r\n\r\n").last ?? "" }
+        package var object: [String: Any] {
             (try? JSONSerialization.jsonObject(with: Data(body.utf8))) as? [String: Any] ?? [:]
         }
     }
 
-    static let superUser = "digest super:test"
-    static let anna = "digest anna:secret"
+    package static let superUser = "digest super:test"
+    package static let anna = "digest anna:secret"
 
-    let server: ZooKeeperServer
-    let port: Int
-    let folder: String
+    package let server: ZooKeeperServer
+    package let port: Int
+    package let folder: String
 
     /// - Parameter lines: of the configuration file. `USERS` stands for a file with the user `anna`.
-    static func run(_ lines: String = "", _ body: (WatchedServer) async throws -> Void) async throws {
+    package static func run(_ lines: String = "", _ body: (WatchedServer) async throws -> Void) async throws {
         let folder = try TemporaryDirectory(prefix: "conclave-admin")
         defer { folder.remove() }
         try PrivateFile.write("anna:secret\n", to: folder.path + "/users")
@@ -46,20 +46,20 @@ struct WatchedServer {
     }
 
     /// With a body it is a `POST`.
-    func ask(_ target: String, as proof: String? = nil, body: [UInt8]? = nil) throws -> Answer {
+    package func ask(_ target: String, as proof: String? = nil, body: [UInt8]? = nil) throws -> Answer {
         var head = "\(body == nil ? "GET" : "POST") \(target) HTTP/1.0\r\nX-Conclave: console\r\n"
         if let proof { head += "Authorization: \(proof)\r\n" }
         return try send(head + "Content-Length: \(body?.count ?? 0)\r\n\r\n", body ?? [])
     }
 
-    func send(_ head: String, _ body: [UInt8] = []) throws -> Answer {
+    package func send(_ head: String, _ body: [UInt8] = []) throws -> Answer {
         let client = try RawClient(port: port)
         try client.send(Array(head.utf8) + body)
         let text = try client.text()
         return Answer(status: Int(text.dropFirst(9).prefix(3)) ?? 0, text: text)
     }
 
-    func metrics(_ names: String...) throws -> [Int?] {
+    package func metrics(_ names: String...) throws -> [Int?] {
         let all = try ask("/commands/monitor").object
         return names.map { all[$0] as? Int }
     }

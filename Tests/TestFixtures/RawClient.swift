@@ -11,8 +11,8 @@ import Darwin
 #endif
 
 /// A client that sends what it is told, right or wrong, and blocks until something comes.
-final class RawClient {
-    enum Failure: Error { case timedOut, closed }
+package final class RawClient {
+    package enum Failure: Error { case timedOut, closed }
 
     /// How long anything may take at the most; nothing depends on it but how soon a broken test ends.
     private static let patienceMilliseconds: Int32 = 20_000
@@ -20,10 +20,10 @@ final class RawClient {
     private let socket: Socket
     private var decoder = FrameDecoder(maximumBytes: 256 << 20)
     private var xid: Int32 = 0
-    private(set) var session = ConnectResponse.sessionGone(readOnly: nil)
+    package private(set) var session = ConnectResponse.sessionGone(readOnly: nil)
 
     /// Opens a connection and sends nothing.
-    init(port: Int) throws {
+    package init(port: Int) throws {
         socket = try Socket.stream(.ipv4)
         if try socket.connect(to: .loopback(port: UInt16(port))) == .inProgress {
             try wait(for: POLLOUT)
@@ -34,13 +34,13 @@ final class RawClient {
     deinit { socket.close() }
 
     /// Opens a connection with a new session.
-    static func connected(port: Int, timeout: Int32 = 20_000) throws -> RawClient {
+    package static func connected(port: Int, timeout: Int32 = 20_000) throws -> RawClient {
         let client = try RawClient(port: port)
         try client.handshake(timeout: timeout)
         return client
     }
 
-    func handshake(timeout: Int32 = 20_000, session: ConnectResponse? = nil) throws {
+    package func handshake(timeout: Int32 = 20_000, session: ConnectResponse? = nil) throws {
         var writer = ByteWriter()
         writer.writeConnectFrame(
             ConnectRequest(
@@ -53,7 +53,7 @@ final class RawClient {
 
     // MARK: Bytes
 
-    func send(_ bytes: [UInt8]) throws {
+    package func send(_ bytes: [UInt8]) throws {
         var sent = 0
         while sent < bytes.count {
             switch socket.send(bytes, from: sent) {
@@ -66,13 +66,13 @@ final class RawClient {
 
     /// Sends as much as the system takes without waiting.
     /// - Returns: how much that was.
-    func sendWithoutWaiting(_ bytes: [UInt8]) -> Int {
+    package func sendWithoutWaiting(_ bytes: [UInt8]) -> Int {
         guard case .bytes(let count) = socket.send(bytes, from: 0) else { return 0 }
         return count
     }
 
     /// The payload of the next frame.
-    func frame() throws -> [UInt8] {
+    package func frame() throws -> [UInt8] {
         while true {
             if let range = try decoder.nextFrame() { return Array(decoder.buffer[range]) }
             guard try receive() else { throw Failure.closed }
@@ -80,13 +80,13 @@ final class RawClient {
     }
 
     /// Everything up to the end of the stream, as text.
-    func text() throws -> String {
+    package func text() throws -> String {
         while try receive() {}
         return String(decoding: decoder.buffer.suffix(decoder.pendingBytes), as: UTF8.self)
     }
 
     /// Whether the server ends the connection without sending anything more.
-    func isClosedWithoutAnswer() throws -> Bool { try !receive() && decoder.pendingBytes == 0 }
+    package func isClosedWithoutAnswer() throws -> Bool { try !receive() && decoder.pendingBytes == 0 }
 
     private func receive() throws -> Bool {
         try wait(for: POLLIN)
@@ -110,12 +110,12 @@ final class RawClient {
 
     /// Sends a request and returns the reply to it; events before it are dropped.
     @discardableResult
-    func perform(_ request: ClientRequest) throws -> (header: ReplyHeader, body: ReplyBody) {
+    package func perform(_ request: ClientRequest) throws -> (header: ReplyHeader, body: ReplyBody) {
         try reply(to: try post(request), request.operation)
     }
 
     /// Sends a request and does not wait.
-    func post(_ request: ClientRequest) throws -> Int32 {
+    package func post(_ request: ClientRequest) throws -> Int32 {
         xid += 1
         var writer = ByteWriter()
         writer.writeRequestFrame(xid: xid, request)
@@ -123,7 +123,7 @@ final class RawClient {
         return xid
     }
 
-    func reply(to xid: Int32, _ operation: OperationCode) throws -> (header: ReplyHeader, body: ReplyBody) {
+    package func reply(to xid: Int32, _ operation: OperationCode) throws -> (header: ReplyHeader, body: ReplyBody) {
         while true {
             var reader = ByteReader(try frame())
             let header = try ReplyHeader(from: &reader)
@@ -132,14 +132,14 @@ final class RawClient {
         }
     }
 
-    func create(_ path: NodePath, _ data: [UInt8] = [], flags: Int32 = 0) throws {
+    package func create(_ path: NodePath, _ data: [UInt8] = [], flags: Int32 = 0) throws {
         let request = CreateRequest(
             operation: .create2, path: path, data: data, acl: .open, flags: flags, timeToLiveMilliseconds: 0)
         let (header, _) = try perform(.create(request))
         guard header.error == .ok else { throw ZooKeeperError(header.error, path: path.text) }
     }
 
-    func data(at path: NodePath) throws -> [UInt8]? {
+    package func data(at path: NodePath) throws -> [UInt8]? {
         let (header, body) = try perform(.getData(path: path, watch: false))
         guard case .data(let data, _) = body else { throw ZooKeeperError(header.error, path: path.text) }
         return data
@@ -147,7 +147,7 @@ final class RawClient {
 }
 
 /// A four-letter word and its answer.
-func ask(_ word: String, port: Int) throws -> String {
+package func ask(_ word: String, port: Int) throws -> String {
     let client = try RawClient(port: port)
     try client.send(Array(word.utf8))
     return try client.text()

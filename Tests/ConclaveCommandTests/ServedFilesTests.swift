@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 

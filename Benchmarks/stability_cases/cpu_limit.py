@@ -27,6 +27,8 @@ def run(bench: Bench, seconds: float, millicores: int) -> None:
         leader = servers.leader(*IDS, seconds=60)
         if not leader:
             return bench.report(False, f"{name}: the three do not serve within 60 s", servers.story(begin))
+        if not until(lambda: servers.lines("leading"), 10):
+            raise Unable(f"{name}: the log lacks the first election, so later ones would go unnoticed too")
         begin = time.time()
         load = Load(servers)
         load.add_bystanders()
@@ -38,7 +40,7 @@ def run(bench: Bench, seconds: float, millicores: int) -> None:
         load.finish()
 
         is_whole = servers.leader(*IDS) is not None
-        elections = [line.moment for line in servers.lines("leads epoch", begin)]
+        elections = [line.moment for line in servers.lines("leading", begin)]
         chained = [earlier for earlier, later in itertools.pairwise(elections) if later - earlier < CHAIN_SECONDS]
         text = (f"{name}: {len(elections)} elections, {len(chained)} within {CHAIN_SECONDS} s of another, "
                 f"{len(load.endings)} ended sessions in {time.time() - begin:.0f} s; "

@@ -41,12 +41,13 @@ def case(bench: Bench, tree: Servers, link: Link, seconds: float) -> None:
 
         is_whole = servers.leader(*IDS) is not None
         # A leader that has stepped down counts also if no epoch has followed.
-        elections = max(servers.epoch() - epoch, len(servers.lines("leads no longer", begin)))
+        elections = max(servers.epoch() - epoch, len(servers.lines("roleLost", begin, (leader,))))
+        snapshots = servers.ensemble[leader].metrics().get("zk_snap_count", "unknown")
         is_met = elections == 0 and not load.endings and is_whole and not load.away
         is_idle = not all(load.count(work) for work in ("large writes", "expensive reads", "small writes"))
         text = (f"links {link}: {elections} elections, {len(load.endings)} ended sessions in {time.time() - begin:.0f} s; "
-                f"{returns} returns of followers ({len(servers.lines('sends a snapshot', begin))} snapshots), "
-                f"{len(servers.lines('follows no longer', begin))} times a follower lost its leader; {load.summary()}; "
+                f"{returns} returns of followers ({snapshots} snapshots), "
+                f"{len(servers.lines('roleLost', begin, others(leader)))} times a follower lost its leader; {load.summary()}; "
                 f"processors {busy_percent(ticks):.0f}% busy")
         text += "".join(f"; server {id_} was not back within {RETURN_SECONDS} s" for id_ in load.away)
         text += "" if is_whole else "; not all three serve at the end"

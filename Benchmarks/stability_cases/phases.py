@@ -121,7 +121,7 @@ def play(servers: Servers, phase: Phase, link: Link) -> Round:
         return Round(float("inf"), servers.story(begin), has_struck=False)
 
     def successors() -> list[float]:
-        return [line.moment for line in servers.lines("leads epoch", strike.moment, others(strike.victim))]
+        return [line.moment for line in servers.lines("leading", strike.moment, others(strike.victim))]
     is_replaced = until(successors, goal_seconds(link) + OVERTIME_SECONDS, 0.1)
     # Two servers can elect before the process of the third runs. The time counts from when both others are there.
     starts = [line.moment for id_ in others(strike.victim) for line in servers.lines(ids=(id_,))[:1]]

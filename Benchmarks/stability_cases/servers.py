@@ -1,12 +1,12 @@
 """Three servers with default settings, the links between them, and what their logs say."""
 
-import calendar
+import json
 import os
-import re
 import shutil
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
+from datetime import datetime
 from typing import NamedTuple, Self
 
 from interop import ensemble, harness  # type: ignore[import-not-found]
@@ -15,7 +15,6 @@ from recipe_tools import relay
 from .bench import Bench
 
 IDS = (1, 2, 3)
-LINE = re.compile(r"^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)(\.\d+) (.*)$", re.MULTILINE)
 
 
 class Link(NamedTuple):
@@ -31,6 +30,8 @@ class Line(NamedTuple):
     #: As `time.time` gives it.
     moment: float
     server: int
+    #: The kind of the event, such as `leading`. Verdicts rest on it, never on the text.
+    kind: str
     text: str
 
 
@@ -59,9 +60,10 @@ class Servers:
                 self.resources.callback(shutil.rmtree, server.folder, ignore_errors=True)
                 server.output = os.path.join(bench.logs, f"{name}-{id_}.log")
                 open(server.output, "w").close()
-                # Without --verbose, and with times in the log that `lines` can read anywhere.
+                # Without --verbose, and in the format that `lines` reads.
                 server.command = lambda configuration, id_=id_: [
-                    *self.prefixes[id_], "env", "TZ=UTC", harness.conclave_tool(), "server", configuration]
+                    *self.prefixes[id_], "env", "CONCLAVE_LOG_FORMAT=json", harness.conclave_tool(), "server",
+                    configuration]
                 if like:
                     shutil.copytree(like.ensemble[id_].data, server.data, dirs_exist_ok=True)
 
@@ -127,15 +129,20 @@ class Servers:
                 epochs.append(int(file.read()))
         return max(epochs)
 
-    def lines(self, words: str = "", since: float = 0, ids: tuple[int, ...] = IDS) -> list[Line]:
-        """The lines of the logs that have these words, in the order of time."""
+    def lines(self, kind: str | None = None, since: float = 0, ids: tuple[int, ...] = IDS) -> list[Line]:
+        """The logged events of one kind, or of all kinds, in the order of time."""
         found = []
         for id_ in ids:
             with open(self.ensemble[id_].output, errors="replace") as log:
-                for second, fraction, text in LINE.findall(log.read()):
-                    if words in text:
-                        whole = calendar.timegm(time.strptime(second, "%Y-%m-%d %H:%M:%S"))
-                        found.append(Line(whole + float(fraction), id_, text))
+                for text in log:
+                    try:
+                        event = json.loads(text)
+                    except ValueError:
+                        # The line is still being written, or it is the runtime's report of a crash.
+                        continue
+                    if kind in (None, event["kind"]):
+                        moment = datetime.fromisoformat(event["time"]).timestamp()
+                        found.append(Line(moment, id_, event["kind"], event["message"]))
         return sorted((line for line in found if line.moment >= since), key=lambda line: line.moment)
 
     def story(self, zero: float, around: float | None = None, limit: int = 24) -> str:
@@ -152,7 +159,7 @@ class Servers:
 
     def first_trouble(self, since: float) -> float:
         """When a server first gave up its role; now if none has."""
-        lines = self.lines("s no longer", since)
+        lines = self.lines("roleLost", since)
         return lines[0].moment if lines else time.time()
 
 

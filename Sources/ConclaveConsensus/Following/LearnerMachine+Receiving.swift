@@ -38,7 +38,7 @@ extension LearnerMachine {
                     step.count(bytes: max(packet.payload?.count ?? 0, uncommitted - backlog.uncommittedBytes))
                 }
             } catch {
-                return end("server \(leader) sent a malformed packet: \(error)")
+                return end("server \(leader) \(Self.malformedPacketReason): \(error)")
             }
         }
     }

@@ -43,6 +43,8 @@ package struct LearnerMachine: Sendable {
 
     /// Bytes that may be waiting before the leader is given up: far more than it may have outstanding.
     package static let maximumWaitingBytes = 256 << 20
+    /// The simulator recognises this reason for leaving a leader, because no healthy ensemble may give it.
+    package static let malformedPacketReason = "sent a malformed packet"
 
     package let options: EnsembleOptions
     /// The end of the own history, which the leader is told.

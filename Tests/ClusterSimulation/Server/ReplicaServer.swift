@@ -248,7 +248,9 @@ package struct ReplicaServer: SimulatedServer {
         case .roleChanged(let role): changed(role, &world)
         case .log(let event):
             world.note("\(event.level): \(event.message)")
-            if triesLimits, event.message.contains("sent a malformed packet") { world.fail(Self.fits, event.message) }
+            if triesLimits, event.message.contains(LearnerMachine.malformedPacketReason) {
+                world.fail(Self.fits, event.message)
+            }
         }
     }
 

@@ -44,7 +44,7 @@ def moments(backup, logged, count, given):
         expect_equal(re.search(r"digest then +(\S+)", told)[1], logged[zxid], f"the digest at {zxid}")
         with server:
             given = expect_above(server, given)
-        expect("digest" not in server.log_tail(), server.log_tail())
+            expect_equal(server.metrics()["zk_digest_mismatches_count"], "0", f"digest mismatches: {server.log_tail()}")
         release_since(mark)
     return given
 

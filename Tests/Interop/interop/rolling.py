@@ -1,5 +1,6 @@
 """An ensemble of the last release is updated server by server under load, taken back, and updated again."""
 
+import glob
 import re
 
 from . import harness
@@ -48,7 +49,8 @@ def check_rolling():
         for writer in load.writers:
             expect_equal(len({session for session, _, _ in writer.sessions}), 1, f"sessions of {writer.label}")
         for id_ in ensemble.ids:
-            expect("keeps its own files" not in ensemble[id_].log_tail(1 << 24), f"server {id_} has set its files aside")
+            set_aside = glob.glob(f"{ensemble[id_].data}/**/conclave.replaced*", recursive=True)
+            expect(not set_aside, f"server {id_} has set its files aside")
         return f"{load.verify()} acknowledged writes through 9 restarts"
 
 

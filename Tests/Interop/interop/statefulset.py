@@ -6,6 +6,7 @@ Each scene is a process with its own network and process ids, so nothing of it o
 import json
 import logging
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -69,7 +70,8 @@ def begin_alone(pods):
 def life(pods):
     pods.settle("first start")
     for pod in pods.pods.values():
-        expect("no effect" not in pod.log.read_text(), "every variable has an effect")
+        # A server names a variable only to complain about it.
+        expect(not re.search(r"\b(ZOO|CONCLAVE)_[A-Z]", pod.log.read_text()), "every variable has an effect")
     pods.variable("ZOO_INIT_LIMIT")["value"] = "11"
     pods.settle("rolling restart")
     pods.lose_volume(0)

@@ -300,3 +300,19 @@ let package = Package(
         .testTarget(name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], swiftSettings: strict),
     ]
 )
+
+// SwiftPM builds every test target before it runs one. `.ci/test` and `.ci/run` therefore name the targets that they
+// need in this variable, separated by commas, and the package shrinks to those targets and their dependencies.
+if let names = Context.environment["CONCLAVE_BUILD_ONLY"] {
+    var needed: Set<String> = []
+    var unvisited = names.split(separator: ",").map(String.init)
+    while let name = unvisited.popLast() {
+        guard needed.insert(name).inserted else { continue }
+        for case .byNameItem(let dependency, _) in package.targets.first(where: { $0.name == name })?.dependencies ?? []
+        {
+            unvisited.append(dependency)
+        }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products.removeAll { !needed.contains($0.name) }
+}

@@ -86,9 +86,6 @@ struct CacheDriver: ~Copyable {
                     if error.code == .cancelled { return nil }
                     perform(.disconnected)
                     switch error.code {
-                    case .unimplemented where noticing == .persistent:
-                        noticing = .oneShot
-                        machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: true)
                     case .noWatcher, .throttled:
                         // Somebody removed the watch, or events came faster than they were taken: armed anew.
                         isWatching = false
@@ -106,7 +103,18 @@ struct CacheDriver: ~Copyable {
     /// Arms the persistent watch and hands on what it sees.
     private mutating func watch(_ group: inout DiscardingTaskGroup) async throws(ZooKeeperError) {
         guard case .persistent = noticing else { return }
-        let watch = try await client.watch(core.path, recursive: true)
+        let watch: PersistentWatch
+        do throws(ZooKeeperError) {
+            watch = try await client.watch(core.path, recursive: true)
+        } catch {
+            let isTemporary = error.code.isWorthReconnecting || error.code == .throttled
+            if isTemporary || error.code == .cancelled || error.isSessionOver { throw error }
+            // Servers refuse with different codes: Apache's `WatchManagerOptimized` answers `marshallingError`.
+            perform(.disconnected)
+            noticing = .oneShot
+            machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: true)
+            return
+        }
         isWatching = true
         let inbox = inbox
         group.addTask {

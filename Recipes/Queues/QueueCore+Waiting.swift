@@ -31,7 +31,7 @@ extension QueueCore {
         while true {
             do throws(ZooKeeperError) {
                 if let limit = settings.limit, limit > RecipeLimits.longListing.value,
-                    let watch = try await client.watchIfAble(nodes.items, recursive: false)
+                    let watch = try await OptionalWatches(of: client).watchRecursively(nodes.items)
                 {
                     return try await wait(untilAtMost: limit - count, watch, attempt)
                 }
@@ -68,7 +68,8 @@ extension QueueCore {
         while true {
             do throws(ZooKeeperError) {
                 let draws = state.withLock { $0.draws }
-                let look = listing.isLong ? try await lookAtLongQueue(attempt) : try await look(foreseen, attempt)
+                let isLong = listing.isLong
+                let look = isLong ? try await lookAtLongQueue(attempt) : try await look(foreseen, attempt)
                 let ignored = state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] }
                 var free = look.items
                 free.names.removeAll { look.claimed.contains($0.text) }
@@ -80,7 +81,7 @@ extension QueueCore {
                 try await renewIncarnation()
                 // Not longer than a minute: wall clocks are set now and then.
                 let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
-                let limit = listing.isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
+                let limit = isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
                 _ = try await attempt.wait(upTo: limit)
                 // All of the head is taken, and more follows.
                 if free.isCut, useful.isEmpty { return nil }

@@ -16,7 +16,7 @@ struct QueueIncarnation: Sendable {
     /// Looks at the node; one request.
     init(at path: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
         connection = ConnectionWitness(of: client)
-        let (stat, watch) = try await client.watchExists(path)
+        let (stat, watch) = try await OptionalWatches(of: client).watchExists(path)
         created = stat?.czxid
         self.watch = watch
     }

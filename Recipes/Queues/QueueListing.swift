@@ -44,7 +44,8 @@ final class QueueListing: Sendable {
             return head
         }
         let connection = client.connectionNumber
-        let watch = isLong ? try await client.watchIfAble(path, recursive: true) : nil
+        let wantsWatch = isLong
+        let watch = wantsWatch ? try await OptionalWatches(of: client).watchRecursively(path) : nil
         var pipeline = Pipeline(client)
         let answer = pipeline.names(below: path)
         await pipeline.send()
@@ -52,7 +53,12 @@ final class QueueListing: Sendable {
             forget()
             return QueueHead(names: [])
         }
-        guard let watch else { return listed(children.names, with: client) }
+        guard let watch else {
+            guard wantsWatch else { return listed(children.names, with: client) }
+            // Without the watch, a waiter has to treat the queue as a short one and watch its children.
+            forget()
+            return QueueHead(children.names, ordering: ordering)
+        }
         // A watch that has ended is found at the next look.
         let early = (try? changes(of: watch)) ?? []
         var index = QueueIndex(children.names, of: children.stat, ordering: ordering)
@@ -64,7 +70,9 @@ final class QueueListing: Sendable {
 
     /// Takes a listing that somebody else has asked for.
     func listed(_ children: [String], with client: ZooKeeperClient) -> QueueHead {
-        let isLong = ordering != .arrival && children.count > RecipeLimits.longListing.value && client.canWatchLastingly
+        let isLong =
+            ordering != .arrival && children.count > RecipeLimits.longListing.value
+            && OptionalWatches(of: client).areAvailable
         state.withLock { $0.isLong = isLong }
         return QueueHead(children, ordering: ordering)
     }
@@ -98,24 +106,4 @@ final class QueueListing: Sendable {
     }
 
     private func forget() { _ = state.withLock { exchange(&$0, with: State()) } }
-}
-
-/// Whether the servers of a session have refused a persistent watch, as those before 3.6 do.
-private final class LastingWatches: SessionLocal {
-    let areRefused = Atomic(false)
-}
-
-extension ZooKeeperClient {
-    var canWatchLastingly: Bool { !locals[LastingWatches.self].areRefused.load(ordering: .relaxed) }
-
-    /// A persistent watch; `nil` if the servers have none.
-    func watchIfAble(_ path: String, recursive: Bool) async throws(ZooKeeperError) -> PersistentWatch? {
-        guard canWatchLastingly else { return nil }
-        do {
-            return try await watch(path, recursive: recursive)
-        } catch let error where error.code == .unimplemented {
-            locals[LastingWatches.self].areRefused.store(true, ordering: .relaxed)
-            return nil
-        }
-    }
 }

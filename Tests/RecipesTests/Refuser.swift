@@ -32,6 +32,9 @@ final class Refuser: Sendable {
         }
     }
 
+    /// Refuses every request for a persistent watch.
+    func refusePersistentWatches() { state.withLock { ($0.place, $0.kind) = (-1, "addWatch") } }
+
     /// Lets everything through again.
     ///
     /// - Returns: how many requests were refused, and which; 0 if there were not so many.
@@ -125,6 +128,7 @@ extension Refuser.State {
         case .exists(let path, let watch): "\(watch ? "watch" : "exists") \(path.text)"
         case .getData(let path, _): "get \(path.text)"
         case .getChildren(let path, _), .getChildren2(let path, _, _): "list \(path.text)"
+        case .addWatch: "addWatch"
         case .sync(let path): "sync \(path.text)"
         case .multi(let parts), .multiRead(let parts): parts.map(kind).joined(separator: ", ")
         default: "\(request)"

@@ -141,6 +141,25 @@ package final class SessionDriver: Sendable {
         return (outcome, watch)
     }
 
+    /// See `SessionMachine.submitOptionalWatch`.
+    func addOptionalWatch(_ path: String, at full: NodePath) async -> (RequestOutcome, PersistentWatch) {
+        let events = EventQueue(limitBytes: unreadEventBytes)
+        let id = addWatcher(.persistent(events))
+        let outcome = await outcome("addWatch", path) { (state, now) throws(RequestFailure) in
+            try state.machine.submitOptionalWatch(id, at: full, now: now)
+        }
+        return (outcome, PersistentWatch(path: path, driver: self, id: id, events: events))
+    }
+
+    /// See `SessionMachine.submitSharedExistenceWatch`.
+    func addSharedExistenceWatch(_ path: String, at full: NodePath) async -> (RequestOutcome, Watch) {
+        let (watch, id) = makeWatch(at: path)
+        let outcome = await outcome("exists", path) { (state, now) throws(RequestFailure) in
+            try state.machine.submitSharedExistenceWatch(id, at: full, now: now)
+        }
+        return (outcome, watch)
+    }
+
     /// A one-shot watch that a request is going to arm.
     func makeWatch(at path: String) -> (Watch, WatcherID) {
         let cell = WatchCell()

@@ -195,6 +195,7 @@ extension SessionMachine {
         // The server reads the watches first: the requests behind them are under no suspicion.
         requests.connectionLost(reason, suspectsLength: byServer && !watches.isRearming, now: now, into: &actions)
         watches.connectionLost(byServer: byServer)
+        for watcher in watches.removeOptional() { actions.append(.endWatch(watcher, .connectionLoss)) }
         if servers.hasAddressesLeft { tryNextAddress(now: now) } else { waitOrBegin(now: now) }
     }
 

@@ -16,6 +16,32 @@ extension SessionMachine {
         try enqueue(request, for: .caller, interest, isLatest: isLatest, now: now)
     }
 
+    /// Asks for a recursive watch that only saves work, and therefore must not disturb any other watch.
+    ///
+    /// Apache ZooKeeper 3.6 to 3.8 keeps one watch mode for each path and connection, and the newest watch sets it
+    /// (ZOOKEEPER-4466). This watch therefore gives way to watchers of the path's children. It also ends with the
+    /// connection, because restoring it would override their mode, and the next server might not support it.
+    ///
+    /// - Throws: `noWatcher` if the watch gives way, or if there is no connection.
+    package mutating func submitOptionalWatch(
+        _ watcher: WatcherID, at path: NodePath, now: Instant
+    ) throws(RequestFailure) -> RequestID {
+        guard isEstablished, watches.admitOptional(watcher, at: path) else {
+            throw RequestFailure(.noWatcher, wasSent: false, reason: "the watch could silence another watch")
+        }
+        return try submit(
+            .addWatch(path: path, mode: 1), watching: WatchInterest(.recursive, at: path, watcher: watcher), now: now)
+    }
+
+    /// Asks whether a node exists, and watches it once. If the path has a persistent watch, the watcher shares that
+    /// watch's events, because a one-shot watch would end it on Apache ZooKeeper 3.6 to 3.8.
+    package mutating func submitSharedExistenceWatch(
+        _ watcher: WatcherID, at path: NodePath, now: Instant
+    ) throws(RequestFailure) -> RequestID {
+        let request = ClientRequest.exists(path: path, watch: !isEstablished || !watches.hasPersistentWatcher(at: path))
+        return try submit(request, watching: WatchInterest(.existence, at: path, watcher: watcher), now: now)
+    }
+
     /// Takes a request to remove watches; its watchers end when the server agrees.
     package mutating func removeWatches(
         _ removal: WatchRemoval, at path: NodePath, now: Instant

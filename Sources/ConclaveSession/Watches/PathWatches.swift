@@ -84,6 +84,11 @@ struct PathWatches: Equatable, Sendable {
         return wanted
     }
 
+    /// Whether a watcher may be waiting for `childrenChanged`, which a recursive watch never reports.
+    var mayAwaitChildrenEvent: Bool {
+        !children.isEmpty || !persistent.isEmpty || coming.children > 0 || coming.persistent > 0
+    }
+
     /// Whether nothing needs this entry any more.
     var isIdle: Bool { wanted.isEmpty && armed.isEmpty }
 

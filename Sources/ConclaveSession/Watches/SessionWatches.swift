@@ -10,6 +10,8 @@ struct SessionWatches: Sendable {
     private var homes: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
     /// How many recursive watchers there are; without any, events need no look at the paths above them.
     private var recursiveCount = 0
+    /// Watchers that end with the connection; see ``SessionMachine/submitOptionalWatch(_:at:now:)``.
+    private var optional: Set<WatcherID> = []
     private var lastID: UInt64 = 0
     /// Requests that arm watches again and are not answered yet, as they were sent.
     private var rearming: [SetWatches] = []
@@ -53,6 +55,27 @@ struct SessionWatches: Sendable {
         guard var entry = paths[interest.path] else { return }
         entry.coming[interest.kind] = max(entry.coming[interest.kind] - 1, 0)
         paths[interest.path] = entry.isIdle ? nil : entry
+    }
+
+    // MARK: Optional watches
+
+    /// Accepts a recursive watcher unless Apache ZooKeeper 3.8 would silence another watcher of the path for it.
+    mutating func admitOptional(_ watcher: WatcherID, at path: NodePath) -> Bool {
+        guard paths[path]?.mayAwaitChildrenEvent != true else { return false }
+        optional.insert(watcher)
+        return true
+    }
+
+    /// Whether the server already reports every change of the node itself, because of a persistent watch.
+    func hasPersistentWatcher(at path: NodePath) -> Bool {
+        paths[path].map { !$0.persistent.isEmpty || !$0.recursive.isEmpty } ?? false
+    }
+
+    /// Removes the optional watchers after a connection has been lost, and returns them.
+    mutating func removeOptional() -> [WatcherID] {
+        let watchers = optional.sorted()
+        for watcher in watchers { _ = drop(watcher) }
+        return watchers
     }
 
     // MARK: Events
@@ -102,6 +125,7 @@ struct SessionWatches: Sendable {
     /// A watcher is not interested any more.
     /// - Returns: what the server can forget, if this was the last.
     mutating func drop(_ watcher: WatcherID) -> (path: NodePath, removal: WatchRemoval)? {
+        if !optional.isEmpty { optional.remove(watcher) }
         guard let home = homes.removeValue(forKey: watcher), var entry = paths[home.path] else { return nil }
         entry[home.kind].removeAll { $0 == watcher }
         if home.kind == .recursive { recursiveCount -= 1 }

@@ -1,0 +1,46 @@
+import ConclaveCore
+import Synchronization
+
+/// Watches that a recipe sets only to save requests. They neither fail a call nor silence another watch.
+package struct OptionalWatches: Sendable {
+    /// Counts the requests for a persistent watch that have failed in a row.
+    private final class Failures: SessionLocal {
+        let count = Atomic(0)
+    }
+
+    /// One failure may be chance. A server before 3.6 refuses by closing the connection, which looks the same.
+    private static let failureLimit = 3
+
+    private let client: ZooKeeperClient
+
+    package init(of client: ZooKeeperClient) { self.client = client }
+
+    /// Whether the servers may have persistent watches. Apache's `WatchManagerOptimized` has none.
+    package var areAvailable: Bool { client.locals[Failures.self].count.load(ordering: .relaxed) < Self.failureLimit }
+
+    /// Sets a recursive watch that ends with the connection.
+    ///
+    /// - Returns: `nil` if the server refuses it for any reason, or if it could silence another watch of the session.
+    package func watchRecursively(_ path: String) async throws(ZooKeeperError) -> PersistentWatch? {
+        guard areAvailable else { return nil }
+        let (driver, failures) = (client.driver, client.locals[Failures.self])
+        let (outcome, watch) = await driver.addOptionalWatch(path, at: try driver.fullPath(path, for: "addWatch"))
+        do throws(ZooKeeperError) {
+            _ = try driver.body(outcome, "addWatch", path)
+            failures.count.store(0, ordering: .relaxed)
+            return watch
+        } catch {
+            if error.code == .cancelled || error.isSessionOver { throw error }
+            if error.code != .noWatcher { failures.count.add(1, ordering: .relaxed) }
+            if error.code.isWorthReconnecting { throw error }
+            return nil
+        }
+    }
+
+    /// Works like ``ZooKeeperClient/watchExists(_:)``, but leaves a persistent watch at the same path in place.
+    package func watchExists(_ path: String) async throws(ZooKeeperError) -> (stat: Stat?, change: Watch) {
+        let driver = client.driver
+        let (outcome, change) = await driver.addSharedExistenceWatch(path, at: try driver.fullPath(path, for: "exists"))
+        return (try driver.existence(outcome, path), change)
+    }
+}

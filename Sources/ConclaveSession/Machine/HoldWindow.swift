@@ -14,7 +14,7 @@ import ConclaveCore
 /// | the request for the session | of it |
 /// | a ping or a write, if the server confirms them (``PingConfirmation``) | of it |
 /// | a ping or a write on another server | of the latest one that was answered half a tick before this one was sent |
-/// | a read, a sync | of nothing: a server that is cut off answers them, too |
+/// | a read, a sync, or a write whose answer is no ``LeaderProof`` | of nothing: a cut-off server gives such answers too |
 ///
 /// The third row is for Apache's followers. They answer by themselves, and tell their leader of the sessions that they have
 /// heard of when it asks, every half tick. A follower that ends in between has told nobody. While the client sends pings in
@@ -99,17 +99,5 @@ package struct HoldWindow: Equatable, Sendable {
         guard let countedFrom else { return .start }
         let margin = chosenMargin ?? Self.defaultMargin(timeoutMilliseconds: timeoutMilliseconds)
         return countedFrom.advanced(byMilliseconds: timeoutMilliseconds - margin)
-    }
-}
-
-extension OperationCode {
-    /// Whether its answer counts for the ``HoldWindow``.
-    var reachesLeader: Bool {
-        switch self {
-        case .create, .create2, .createContainer, .createTTL, .delete, .setData, .setACL, .multi, .reconfig, .ping,
-            .closeSession:
-            true
-        default: false
-        }
     }
 }

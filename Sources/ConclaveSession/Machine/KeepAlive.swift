@@ -13,6 +13,10 @@ struct KeepAlive: Sendable {
     private var pings: [Instant] = []
     private var confirmation = Confirmation.none
     private var lastProofSentAt = Instant.start
+    /// When the last ping of this connection was sent.
+    private var lastPingAt: Instant?
+    /// Whether a write has failed to prove the session since then.
+    private var owesPing = false
     private var lastReceivedAt = Instant.start
     /// When an established connection last brought something.
     private(set) var lastHeardAt = Instant.start
@@ -42,7 +46,9 @@ struct KeepAlive: Sendable {
     var readDeadline: Instant { lastReceivedAt.advanced(byMilliseconds: readTimeoutMilliseconds) }
 
     var pingDeadline: Instant {
-        pings.count < Self.pingLimit ? lastProofSentAt.advanced(byMilliseconds: pingMilliseconds) : .distantFuture
+        guard pings.count < Self.pingLimit else { return .distantFuture }
+        guard owesPing else { return lastProofSentAt.advanced(byMilliseconds: pingMilliseconds) }
+        return lastPingAt?.advanced(byMilliseconds: pingMilliseconds) ?? lastProofSentAt
     }
 
     var awaitsPing: Bool { !pings.isEmpty }
@@ -51,6 +57,7 @@ struct KeepAlive: Sendable {
 
     mutating func established(wantsConfirmation: Bool, now: Instant) {
         (lastReceivedAt, lastHeardAt, lastProofSentAt) = (now, now, now)
+        (lastPingAt, owesPing) = (nil, false)
         confirmation = wantsConfirmation ? .wanted : .none
     }
 
@@ -66,11 +73,13 @@ struct KeepAlive: Sendable {
         if confirmation == .wanted { confirmation = .due }
     }
 
-    /// The leader has not heard of a write after all: a ping makes up for that at once.
-    mutating func proofRefused(now: Instant) { lastProofSentAt = now.advanced(byMilliseconds: -pingMilliseconds) }
+    /// The leader may not have heard of a write. No write postpones the next ping now, because a stream of refused
+    /// writes would otherwise leave the session without any proof.
+    mutating func proofRefused() { owesPing = true }
 
     mutating func sentPing(now: Instant) {
         pings.append(now)
+        (lastPingAt, owesPing) = (now, false)
         sentProof(now: now)
     }
 

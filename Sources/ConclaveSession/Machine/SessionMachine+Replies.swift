@@ -107,11 +107,17 @@ extension SessionMachine {
         saw(header.zxid)
         hasBeenAnswered = true
         hangs.answered(sentAt: request.sentAt, now: now)
+        if request.operation.reachesLeader {
+            if !isReadOnly, LeaderProof.isGiven(by: header, reader, to: request.operation) {
+                hold.answered(sentAt: request.sentAt, now: now)
+            } else {
+                keepAlive.proofRefused()
+            }
+        }
         if header.error == .badArguments, let refusal = SizeRefusal(header, reader) {
             return refused(request, refusal, now: now)
         }
         requests.silentLimit.answered(request.bytes)
-        if !isReadOnly, request.operation.reachesLeader { hold.answered(sentAt: request.sentAt, now: now) }
         if let interest = request.interest {
             settle(interest, header.error, isWanted: request.purpose == .caller && tooLong == nil, now: now)
         }
@@ -139,7 +145,6 @@ extension SessionMachine {
     /// The server has read no more than the length of a request. The connection goes on.
     private mutating func refused(_ request: SentRequest, _ refusal: SizeRefusal, now: Instant) {
         if let interest = request.interest { settle(interest, .badArguments, isWanted: false, now: now) }
-        if request.operation.reachesLeader { keepAlive.proofRefused(now: now) }
         let failure = RequestFailure(tooLong: TooLong.forServer(refusal, sentBytes: request.bytes))
         requests.fail(request, failure, into: &actions)
     }

@@ -112,7 +112,7 @@ public struct CountDownLatch: Sendable {
                     case .noNode: try await attempt.make(path, Array(String(count).utf8))
                     case .dataInconsistency:
                         // Below another recipe's node it would stay for ever.
-                        if isMade, let node { attempt.remove(node) }
+                        if isMade, let node { attempt.removePersistent(node) }
                         throw error
                     default: try await attempt.recover(from: error)
                     }

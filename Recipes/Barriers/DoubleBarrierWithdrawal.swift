@@ -38,7 +38,7 @@ final class DoubleBarrierWithdrawal: Sendable {
     ) -> Task<Void, Never> {
         let withdrawal = DoubleBarrierWithdrawal(nodes, client)
         let isRefused = error.map { !$0.isOutcomeUnknown && $0.code != .deadlineExceeded } ?? false
-        return client.cleaner.start { client throws(ZooKeeperError) in
+        return client.cleaner.repair("withdraw from the barrier", at: nodes.path) { client throws(ZooKeeperError) in
             try await client.deleteIfPresent(withdrawal.nodes.own)
             withdrawal.isGone.fire(())
             guard !isRefused, let ready = try await client.exists(nodes.ready) else { return }

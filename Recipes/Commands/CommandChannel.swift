@@ -83,14 +83,17 @@ public struct CommandChannel: Sendable {
             ) { attempt throws(ZooKeeperError) in try await make(data, id, attempt) }
         } catch {
             if error.code == .cancelled || error.code == .deadlineExceeded {
-                client.cleaner.start { [commandsPath] client throws(ZooKeeperError) in
+                client.cleaner.repair("withdraw a cancelled command", at: path) {
+                    [commandsPath] client throws(ZooKeeperError) in
                     try await client.sweep(below: commandsPath, after: id)
                 }
             }
             throw error
         }
         if name.sequence % Self.pruningInterval == Self.pruningInterval - 1 {
-            client.cleaner.start { [self] _ throws(ZooKeeperError) in _ = try await prune(keeping: limit) }
+            client.cleaner.repair("remove old commands", at: path) { [self] _ throws(ZooKeeperError) in
+                _ = try await prune(keeping: limit)
+            }
         }
         return name.sequence
     }
@@ -131,7 +134,7 @@ public struct CommandChannel: Sendable {
     private func accept(_ text: String, _ attempt: Attempt) throws(ZooKeeperError) -> ContenderName {
         guard let name = ContenderName(text) else { throw ZooKeeperError(.protocolViolation, path: commandsPath) }
         guard (0...ContenderName.lastSequence).contains(name.sequence) else {
-            attempt.remove(NodePath.text(of: text, below: commandsPath))
+            attempt.removePersistent(NodePath.text(of: text, below: commandsPath))
             throw ZooKeeperError(.sequenceExhausted, path: commandsPath)
         }
         return name

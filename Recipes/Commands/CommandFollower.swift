@@ -129,8 +129,10 @@ final class CommandFollower {
     /// The work was done: that is still said, and not by the task that is cancelled.
     private func finish(_ done: CommandProgress, with others: [WriteOperation]) async throws(ZooKeeperError) {
         let write = try operations(for: done) + others
-        await attempt.client.cleaner.start { client throws(ZooKeeperError) in try await client.transaction(write) }
-            .value
+        await attempt.client.cleaner.repair("acknowledge a command", at: attempt.path) {
+            client throws(ZooKeeperError) in try await client.transaction(write)
+        }
+        .value
     }
 
     /// What is said instead of a result that is too long; `nil` if that is no shorter.

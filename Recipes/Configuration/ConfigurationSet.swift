@@ -188,7 +188,9 @@ public struct ConfigurationSet: Sendable {
         guard case .dataSet(let pointer)? = results.first else { throw ZooKeeperError(.protocolViolation, path: path) }
         // The new one makes one more than are known.
         for number in known.dropFirst(kept - 1) {
-            client.cleaner.start { [self] _ throws(ZooKeeperError) in try await remove(number) }
+            client.cleaner.repair("remove an old version", at: path) { [self] _ throws(ZooKeeperError) in
+                try await remove(number)
+            }
         }
         return ConfigurationSnapshot(number: number, pointer: pointer, content: content)
     }

@@ -157,7 +157,7 @@ extension SharedConfiguration {
             throw ZooKeeperError(.protocolViolation, path: path)
         }
         attempt.client.locals[KnownNodes.self].histories[path] = write.kept
-        for entry in write.leftovers { attempt.remove(entry) }
+        for entry in write.leftovers { attempt.removePersistent(entry) }
         return stat
     }
 

@@ -224,7 +224,7 @@ package final class Hold: Sendable {
         // Not earlier: to drop a watch that has not fired costs a request.
         defer { monitors.stop() }
         guard !Task.isCancelled, !client.lacksConnection else {
-            return await client.wait(for: client.cleaner.start(remove))
+            return await client.wait(for: removeInBackground())
         }
         let sent = await sendExit()
         if await sent?.succeeds() == true { return exit?.seat?.leave(.deleted) ?? () }
@@ -232,29 +232,44 @@ package final class Hold: Sendable {
             // Only the answer to this request tells of a removal: a cancellation must not drop it.
             try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(after: sent) }
         } catch {
-            if error.code.isWorthReconnecting || error.code == .cancelled { client.cleaner.start(remove) }
+            if Cleaner.retries(after: error) || error.code == .cancelled { removeInBackground() }
         }
+    }
+
+    @discardableResult
+    private func removeInBackground() -> Task<Void, Never> {
+        guard marker != nil else { return client.cleaner.start(remove) }
+        // The marker is persistent. If it stayed, the next holder would wait out the lock delay.
+        return client.cleaner.repair("remove the marker of the lock delay", at: parent, remove)
+    }
+
+    /// Gives it up and leaves its node in place.
+    ///
+    /// - Throws: `holdLost` if it had ended before.
+    func releaseKeepingNode() throws(ZooKeeperError) {
+        noticeLapse()
+        guard finish(.released) else { throw lostError() }
+        monitors.stop()
     }
 
     /// Gives it up and has other work remove the node, along with what belongs to it. Work whose outcome is not known
     /// is repeated in the background until it is; without a connection it is left to the background.
     ///
     /// - Throws: `holdLost` if it had ended before; what the work throws, in which case nothing has been removed.
-    func release(
-        by work: @escaping @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
-    ) async throws(ZooKeeperError) {
-        noticeLapse()
-        guard finish(.released) else { throw lostError() }
-        monitors.stop()
-        guard !client.lacksConnection else {
-            client.cleaner.start(work)
-            return
-        }
-        do {
+    func release(to action: String, by work: @escaping Cleaner.Work) async throws(ZooKeeperError) {
+        try releaseKeepingNode()
+        // The repair is registered first, so that a concurrent close also waits for the first attempt.
+        let repair = client.repairs.begin(action, at: path).repair
+        do throws(ZooKeeperError) {
+            if client.lacksConnection { throw ZooKeeperError(.connectionLoss, path: path) }
             try await work(client)
+            client.repairs.end(repair)
         } catch {
-            guard error.code.isWorthReconnecting || error.code == .cancelled else { throw error }
-            client.cleaner.start(work)
+            guard error.code.isWorthReconnecting || error.code == .cancelled else {
+                client.repairs.end(repair)
+                throw error
+            }
+            client.cleaner.run(work, for: repair)
         }
     }
 
@@ -262,7 +277,7 @@ package final class Hold: Sendable {
     func abandon() {
         guard scopes.isLast(ownerLeaves: true), finish(.released, isRemoving: true) else { return }
         monitors.stop()
-        client.cleaner.start(remove)
+        removeInBackground()
     }
 
     private func nodeIsGone() {

@@ -42,10 +42,10 @@ struct LockDelay {
     func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> Outcome {
         do throws(ZooKeeperError) {
             let outcome = try await outcome(orphans)
-            if case .lost = outcome, let marker { attempt.remove(marker) }
+            if case .lost = outcome, let marker { attempt.removePersistent(marker) }
             return outcome
         } catch {
-            if let marker, !error.isSessionOver { attempt.remove(marker) }
+            if let marker, !error.isSessionOver { attempt.removePersistent(marker) }
             throw error
         }
     }

@@ -45,7 +45,8 @@ extension Queueing {
                         }
                         current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
                     } else if own.czxid > date.mzxid {
-                        attempt.client.cleaner.start { client throws(ZooKeeperError) in
+                        attempt.client.cleaner.repair("remove the record of a hand-over", at: attempt.path) {
+                            client throws(ZooKeeperError) in
                             do throws(ZooKeeperError) {
                                 try await client.delete(dated, version: date.version)
                             } catch let error where error.code == .noNode || error.code == .badVersion {

@@ -258,7 +258,14 @@ final class Attempt {
 
     // MARK: - In the background
 
-    /// Deletes a node whatever becomes of the attempt.
+    /// Deletes a persistent node whatever becomes of the attempt. Closing the client waits for that.
+    func removePersistent(_ path: String) {
+        client.cleaner.repair("remove the node", at: path) { client throws(ZooKeeperError) in
+            try await client.deleteIfPresent(path)
+        }
+    }
+
+    /// Deletes an ephemeral node whatever becomes of the attempt.
     func remove(_ path: String) {
         client.cleaner.start { client throws(ZooKeeperError) in try await client.deleteIfPresent(path) }
     }

@@ -59,7 +59,8 @@ struct IDNodes: Hashable, Sendable {
         } catch {
             // A node of a session that was lost stays too: it is persistent.
             if !areKept, error.isOutcomeUnknown || error.code == .sessionExpired {
-                sessions.session.cleaner.start { client throws(ZooKeeperError) in
+                sessions.session.cleaner.repair("remove the nodes of unused ids", at: path) {
+                    client throws(ZooKeeperError) in
                     try await client.sweep(below: path, after: attempt)
                 }
             }
@@ -153,7 +154,8 @@ struct IDNodes: Hashable, Sendable {
 
     /// Deletes in the background; beyond the limit the caller waits, so that deletions keep up with numbers.
     private func delete(_ nodes: [String], _ client: ZooKeeperClient) async {
-        let deletion = client.cleaner.start { client throws(ZooKeeperError) in
+        let deletion = client.cleaner.repair("remove the nodes of drawn ids", at: path) {
+            client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 if nodes.count > 1 { return _ = try await client.transaction(nodes.map { .delete($0) }) }
             } catch let error where error.code == .noNode {

@@ -24,7 +24,7 @@ struct ProgressRecords: Sendable {
     /// - Parameter owner: the session that made the worker's node.
     func leave(_ last: ProgressReport, at path: String, replacing owner: SessionID?) async {
         let (client, done) = (group.sessions.session, OneShot<Void>())
-        let first = client.cleaner.start { client throws(ZooKeeperError) in
+        let first = client.cleaner.repair("record a worker's last report", at: path) { client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 // In turn with the removal of the worker's node, which deletes by name.
                 try await PathTurns.shared.run(at: path, of: client) { () async throws(ZooKeeperError) in

@@ -8,10 +8,22 @@ struct UnknownOutcome: Error, CustomStringConvertible {
 }
 
 extension ZooKeeperClient {
+    /// Keeps the session open until a take has handed its items to the caller or has put them back. A service may
+    /// cancel the take and close the client at the same moment.
+    fileprivate func reserveRepair(ofQueueAt path: String) throws(ZooKeeperError) -> PendingRepairs.Repair {
+        let (repair, isTooLate) = repairs.begin(
+            "put back what an interrupted take may have removed", at: path)
+        guard isTooLate else { return repair }
+        repairs.end(repair)
+        throw .closing(at: path)
+    }
+
     /// The facts of a mark or a claim if it bears the id of this attempt: then its transaction was performed.
-    func trace(of attempt: AttemptID, at path: String) async throws(ZooKeeperError) -> Stat? {
+    func trace(of attempt: AttemptID, at path: String, consistency: ReadConsistency = .sequential)
+        async throws(ZooKeeperError) -> Stat?
+    {
         do throws(ZooKeeperError) {
-            let node = try await data(at: path)
+            let node = try await data(at: path, consistency: consistency)
             let isOwn = node.stat.ephemeralOwner == sessionID && node.bytes.starts(with: attempt.text.utf8)
             return isOwn ? node.stat : nil
         } catch let error where error.code == .noNode {
@@ -90,6 +102,8 @@ extension QueueCore {
     func performOnce(
         padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
+        var repair = taking.isEmpty ? nil : try client.reserveRepair(ofQueueAt: settings.path)
+        defer { repair.map(client.repairs.end) }
         let id = AttemptID(drawnBy: client)
         var mark = marks.take()
         // From when it is sent until it is certain that it was not performed.
@@ -121,7 +135,11 @@ extension QueueCore {
                 }
             }
         } catch {
-            if mayBeDone, !error.isSessionOver { undo(id, mark, restoring: taking) } else { marks.giveBack(mark) }
+            if mayBeDone, !error.isSessionOver {
+                undo(id, mark, restoring: taking, for: repair.take())
+            } else {
+                marks.giveBack(mark)
+            }
             guard mayBeDone, error.code == .sessionExpired || !error.isOutcomeUnknown && !error.isSessionOver else {
                 throw error
             }
@@ -131,18 +149,23 @@ extension QueueCore {
 
     /// Puts items back in the background if an attempt was performed, and deletes its mark: in one transaction, so that it is
     /// undone once.
-    func undo(_ attempt: AttemptID, _ mark: QueueMark, restoring items: [QueueCandidate]) {
-        client.cleaner.start { [self] client throws(ZooKeeperError) in
-            if !items.isEmpty {
-                try await client.sync(mark.path)
-                if try await client.trace(of: attempt, at: mark.path) != nil {
-                    let hasNumbers = QueueAdmission.hasNumbers(try await client.exists(nodes.items))
-                    let creates = items.map { nodes.restoration(of: $0, hasNumbers: hasNumbers, acl: settings.acl) }
-                    _ = try await perform([.delete(mark.path)] + creates)
-                    return
-                }
+    func undo(
+        _ attempt: AttemptID, _ mark: QueueMark, restoring items: [QueueCandidate],
+        for repair: PendingRepairs.Repair? = nil
+    ) {
+        let work: Cleaner.Work = { [self] client throws(ZooKeeperError) in
+            guard !items.isEmpty else { return try await client.deleteIfPresent(mark.path) }
+            // Both reads travel together, because the link is probably slow and the client may be closing.
+            var pipeline = Pipeline(client)
+            let parent = pipeline.exists(nodes.items)
+            await pipeline.send()
+            guard try await client.trace(of: attempt, at: mark.path, consistency: .latest) != nil else {
+                return try await client.deleteIfPresent(mark.path)
             }
-            try await client.deleteIfPresent(mark.path)
+            let hasNumbers = QueueAdmission.hasNumbers(try await parent.value())
+            let creates = items.map { nodes.restoration(of: $0, hasNumbers: hasNumbers, acl: settings.acl) }
+            _ = try await perform([.delete(mark.path)] + creates)
         }
+        client.cleaner.run(work, for: repair)
     }
 }

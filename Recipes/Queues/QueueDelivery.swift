@@ -74,7 +74,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         let isLast = core.settings.deliveryLimit.map { count >= $0 } ?? false
         guard pause > .zero, !isLast else { return try await giveBack() }
         // The claim stays where it is until then.
-        try await hold.release { _ throws(ZooKeeperError) in }
+        try hold.releaseKeepingNode()
         let (runtime, path) = (core.client.runtime, hold.path)
         Task.detached(executorPreference: runtime.executor) { [weak client = core.client, claimed] in
             // Never cancelled. A client that has gone meanwhile has ended its session, and with it the claim.
@@ -136,7 +136,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         let (path, first, settled) = (hold.path, OneShot<Void>(), OneShot<Void>())
         settlement.withLock { $0 = $0 ?? settled }
         do {
-            try await hold.release { [claimed] client throws(ZooKeeperError) in
+            try await hold.release(to: "record the outcome of a delivery") { [claimed] client throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
                     // After a lost answer: if it was done, names and version may be those of a new item by now.
                     let isRepeated = !first.fire(())

@@ -29,6 +29,9 @@ public final class ZooKeeperClient: Sendable {
     /// What is being removed for those who have given it up.
     package let cleanups = CleanupCounter()
 
+    /// The repairs of persistent nodes that ``close()`` waits for.
+    package let repairs = PendingRepairs()
+
     /// The bodies that ``close()`` waits for.
     package let scopes = OpenScopes()
 
@@ -115,11 +118,15 @@ public final class ZooKeeperClient: Sendable {
     /// First the bodies of scopes such as `withLock` are cancelled and waited for, at most for the session's timeout, so that
     /// nobody else is granted what they still work with. A body that calls this, also in a child task, is not waited for.
     ///
+    /// Then the client finishes its repairs of persistent nodes, such as putting back the item of a cancelled `take`,
+    /// again for at most the session's timeout. It reports each unfinished one as a `failed` ``RecipeEvent``.
+    ///
     /// Calls that were not sent yet fail with `closed`. Waits at most three seconds for a server that does not answer;
     /// the session then ends by its timeout. ``Options/instruments`` have heard everything then. May be called repeatedly and from
     /// several tasks; does not end early on cancellation.
     public func close() async {
         await scopes.drain(within: sessionTimeout, on: runtime)
+        await cleaner.finishRepairs(within: sessionTimeout)
         await driver.close()
         ownFile?.release()
     }

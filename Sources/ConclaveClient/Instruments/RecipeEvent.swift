@@ -20,7 +20,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let released = Self(rawValue: "released")
         /// The caller holds no longer, although it has not released anything.
         public static let lost = Self(rawValue: "lost")
-        /// A scheduled job or a participant's step has failed, and the recipe goes on.
+        /// Something has failed that no call throws for: a scheduled job, a participant's step, or a repair in the
+        /// background. The reason says what it was.
         public static let failed = Self(rawValue: "failed")
         /// Due times of a schedule get no run.
         public static let skipped = Self(rawValue: "skipped")

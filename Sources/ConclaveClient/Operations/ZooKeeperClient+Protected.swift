@@ -63,9 +63,14 @@ extension ZooKeeperClient {
     }
 
     private func cleanUp(_ name: ProtectedName, isEphemeral: Bool) {
-        cleaner.start { client throws(ZooKeeperError) in
+        let remove: Cleaner.Work = { client throws(ZooKeeperError) in
             guard let node = try await client.findOwn(name, isEphemeral: isEphemeral) else { return }
             try await client.delete(node.path)
+        }
+        if isEphemeral {
+            cleaner.start(remove)
+        } else {
+            cleaner.repair("remove the node of a cancelled create", at: name.parent, remove)
         }
     }
 }

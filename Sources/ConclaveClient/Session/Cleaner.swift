@@ -2,28 +2,54 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Removes nodes whose owner has given them up, whatever happens to the task that gave them up (S7).
+/// Finishes in the background what a cancelled or failed call has left undone (S7).
 ///
-/// Work runs in detached tasks, so the caller's cancellation does not reach it. It is repeated after each lost
-/// connection until it is done or the session is over, when the server removes the nodes itself; so no task outlives
-/// the session. The tasks keep the client: one that is dropped closes after them.
+/// Work runs in detached tasks, so the caller's cancellation does not reach it. It is repeated after a lost connection
+/// or a throttled request, until it is done or the session is over. The tasks keep the client alive, so a client that
+/// is dropped closes after them.
+///
+/// Use ``start(_:)`` for ephemeral nodes, which the end of the session removes anyway. Use ``repair(_:at:_:)`` for
+/// anything that outlasts the session.
 package struct Cleaner: Sendable {
+    package typealias Work = @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
+
+    /// The ``RecipeEvent/recipe`` in the report of a repair that has failed.
+    package static let recipeName = "cleanup"
+    private static let pauseAfterThrottling = Duration.milliseconds(100)
+
     let client: ZooKeeperClient
 
-    /// Starts work; the task that is returned ends after the first attempt, later ones go on by themselves. Without a
-    /// connection it ends at once: nobody is to wait for the servers who only gives something up.
+    /// Starts work that only removes ephemeral nodes of this session.
+    ///
+    /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
     @discardableResult
-    package func start(
-        _ work: @escaping @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
-    ) -> Task<Void, Never> {
+    package func start(_ work: @escaping Work) -> Task<Void, Never> { run(work, for: nil) }
+
+    /// Starts work on persistent nodes. Closing the client waits for it, and the instruments hear of a failure.
+    ///
+    /// - Parameter action: completes the sentence "could not …" in that report.
+    /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
+    @discardableResult
+    package func repair(_ action: String, at path: String, _ work: @escaping Work) -> Task<Void, Never> {
+        run(work, for: client.repairs.begin(action, at: path).repair)
+    }
+
+    /// Starts work that ends a repair which is already registered, if one is given.
+    @discardableResult
+    package func run(_ work: @escaping Work, for repair: PendingRepairs.Repair?) -> Task<Void, Never> {
         client.cleanups.began()
         return Task.detached(executorPreference: client.runtime.executor) { [self] in
-            if !client.lacksConnection, await isDone(work) {
-                client.cleanups.finished()
-            } else {
-                Task.detached(executorPreference: client.runtime.executor) { [self] in await repeatUntilDone(work) }
+            let failure = client.lacksConnection ? ZooKeeperError(.connectionLoss) : await attempt(work)
+            guard let failure, Self.retries(after: failure) else { return finish(repair, failure) }
+            Task.detached(executorPreference: client.runtime.executor) { [self] in
+                finish(repair, await retry(work, after: failure))
             }
         }
+    }
+
+    /// Whether the same work can succeed later in this session.
+    package static func retries(after error: ZooKeeperError) -> Bool {
+        error.code.isWorthReconnecting || error.code == .throttled
     }
 
     /// How many pieces of work are not done yet.
@@ -32,21 +58,47 @@ package struct Cleaner: Sendable {
     /// Returns when nothing is left to clean; tests wait for it instead of for time to pass.
     package func waitUntilIdle() async { await client.cleanups.waitUntilNone() }
 
-    private func repeatUntilDone(_ work: @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void) async {
-        while await client.isConnectedAgain() {
-            if await isDone(work) { break }
+    /// Waits for the repairs before the session is closed, and reports those that are unfinished.
+    func finishRepairs(within limit: Duration) async {
+        for repair in await client.repairs.drain(within: limit, on: client.runtime) {
+            report(repair, because: "the client was closed first")
+        }
+    }
+
+    /// - Returns: the error that has ended the retries; `nil` if the work is done.
+    private func retry(_ work: Work, after first: ZooKeeperError) async -> ZooKeeperError? {
+        var failure: ZooKeeperError? = first
+        while let last = failure, Self.retries(after: last) {
+            // The sleep throws only on cancellation, and nothing cancels this task.
+            if last.code == .throttled { try? await client.runtime.sleep(for: Self.pauseAfterThrottling) }
+            guard await client.isConnectedAgain() else {
+                return client.driver.overError(attempted: "reconnect", path: nil)
+            }
+            failure = await attempt(work)
+        }
+        return failure
+    }
+
+    private func attempt(_ work: Work) async -> ZooKeeperError? {
+        do {
+            try await work(client)
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    private func finish(_ repair: PendingRepairs.Repair?, _ failure: ZooKeeperError?) {
+        if let repair {
+            if let failure, client.repairs.isOpen(repair) { report(repair, because: failure.description) }
+            client.repairs.end(repair)
         }
         client.cleanups.finished()
     }
 
-    /// Whether the work is done, or can never be done: then the session's end does it.
-    private func isDone(_ work: @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void) async -> Bool {
-        do {
-            try await work(client)
-            return true
-        } catch {
-            return !error.code.isWorthReconnecting
-        }
+    private func report(_ repair: PendingRepairs.Repair, because reason: String) {
+        client.tell(
+            RecipeEvent(.failed, of: Self.recipeName, at: repair.path, reason: "could not \(repair.action): \(reason)"))
     }
 }
 

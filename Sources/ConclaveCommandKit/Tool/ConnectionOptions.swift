@@ -57,6 +57,7 @@ package enum ConnectionOptions {
             let secret = Array(text[text.index(after: colon)...].utf8)
             options.credentials.append(Credential(scheme: String(text[..<colon]), secret: secret))
         }
+        options.instruments = FailedRepairNotice(console: context.console)
         options.tls = tls(arguments, context)
         if let list = arguments.text(defaultACL) ?? context.environment["CONCLAVE_DEFAULT_ACL"] {
             options.defaultACL = try ACLText.parse(argument: list)

@@ -27,9 +27,9 @@ struct OptionalWatchTests {
 
             let cache = ChildrenCache(client, at: live.path)
             try await cache.ready(timeout: .seconds(60))
-            let count = cache.children.count
+            let count = cache.count
             try await client.create(live.path + "/new")
-            try await until { cache.children.count == count + 1 }
+            try await until { cache.count == count + 1 }
             #expect((2...4).contains(refuser.stop().refusals))
         }
     }
@@ -61,7 +61,7 @@ struct OptionalWatchTests {
             _ = try await queue.take()
             try await put
             #expect(try await queue.take() == "late")
-            try await until { cache.children.count == Self.items.count - 1 }
+            try await until { cache.count == Self.items.count - 1 }
         }
     }
 

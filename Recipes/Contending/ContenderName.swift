@@ -30,6 +30,9 @@ package struct ContenderName: Hashable, Sendable {
         isShared = parts.isShared
     }
 
+    /// Whether the node belongs to a candidate of a ``MasterElection`` or of Curator's `LeaderLatch`.
+    package var isCandidate: Bool { text.dropLast(10).hasSuffix(ContenderKind.latch.mark) }
+
     /// The last sequence number that an attempt accepts: a million below the end of the parent's counter.
     ///
     /// Beyond the end a newcomer's number would be negative and sort before the holder's.

@@ -62,11 +62,15 @@ public struct Contenders: Sendable {
                 // Curator gives the read lock of a writer the writer's number.
                 let isHolder = name.sequence == firstSequence || name.isShared && onlySharedBefore
                 if !name.isShared { onlySharedBefore = false }
+                let token =
+                    contenders.isEmpty
+                    ? try await Announcement.token(ofNodeAt: self.node(name.text), node.stat, with: client)
+                    : FencingToken(node.stat.czxid)
                 contenders.append(
                     Contender(
                         identity: String(decoding: node.bytes, as: UTF8.self), position: contenders.count,
                         isShared: name.isShared, isHolder: isHolder, sinceMilliseconds: node.stat.ctime,
-                        session: node.stat.ephemeralOwner, token: FencingToken(node.stat.czxid),
+                        session: node.stat.ephemeralOwner, token: token,
                         path: self.node(name.text)))
             }
         }
@@ -78,7 +82,10 @@ public struct Contenders: Sendable {
     /// Its grant's ``LockGrant/revocationRequested()`` returns, as does the listener of Curator's `makeRevocable`. The
     /// request takes the place of the identity in the lists. For a first-come lock it asks whoever holds it.
     ///
-    /// - Returns: `false` if its node has gone.
+    /// The leader of an election does not listen for the request. A candidate's node is left alone if the write could
+    /// stall a `LeaderLatch` of Curator's behind it.
+    ///
+    /// - Returns: `false` if its node has gone, or was left alone.
     /// - Cost: one request.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {

@@ -8,11 +8,21 @@ import RecipeLayouts
 enum Revocation {
     static let message = ContenderMarks.revocation
 
-    /// Writes the request; `false` if the node has gone.
+    /// Writes the request; `false` if the node has gone, or belongs to a candidate and must not be written.
     static func request(_ path: String, with client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
-        do {
-            try await client.setData(at: path, to: message)
-            return true
+        do throws(ZooKeeperError) {
+            guard let candidate = CandidateNode(at: path) else {
+                try await client.setData(at: path, to: message)
+                return true
+            }
+            let isWritten = try await candidate.writeUnlessLatchMayWatch(with: client) {
+                conditions throws(ZooKeeperError) in
+                try await client.transaction([.setData(path, message)] + conditions)
+            }
+            if !isWritten {
+                candidate.warn("did not request a revocation, because it could stall a LeaderLatch", through: client)
+            }
+            return isWritten
         } catch let error where error.code == .noNode {
             return false
         }

@@ -42,6 +42,8 @@ package final class Hold: Sendable {
     /// Whether a shared hold has become an exclusive one.
     private let isUpgraded = Atomic(false)
     private let replacement = Atomic(Replacement.none)
+    /// Whether an ``Announcement`` may have deleted the node and created it again.
+    private let mayBeRecreated = Atomic(false)
     /// The hold that has taken its place in a scope.
     private let successor = Mutex<Hold?>(nil)
     /// Only the first try tells anything by finding no node: a later one may follow its success.
@@ -164,7 +166,9 @@ package final class Hold: Sendable {
         if watch == nil, (try? await client.runtime.sleep(for: Self.unwatchedTime)) == nil { return }
         while isLive {
             do throws(ZooKeeperError) {
-                if let watch, try await watch.fired().kind == .deleted { return nodeIsGone() }
+                if let watch, try await watch.fired().kind == .deleted, !mayBeRecreated.load(ordering: .acquiring) {
+                    return nodeIsGone()
+                }
                 guard isLive else { return }
                 let (stat, change) = try await client.watchExists(path)
                 guard let stat else { return nodeIsGone() }
@@ -177,6 +181,9 @@ package final class Hold: Sendable {
             }
         }
     }
+
+    /// From now on, the deletion of the node is a loss only if no node of the same name has taken its place.
+    func expectRecreation() { mayBeRecreated.store(true, ordering: .releasing) }
 
     // MARK: - Ending
 
@@ -354,6 +361,8 @@ package final class Hold: Sendable {
     /// Sends the first try of a removal, if the hold stands in a queue.
     private func sendExit() async -> Pending<[OperationResult]>? {
         guard let exit, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
+        // A receipt would let the next candidate skip the listing, which tells it to raise its term.
+        guard !mayBeRecreated.load(ordering: .acquiring) else { return nil }
         // With a dependent the next holder of this session waits for the answer: nothing is to pass the check behind it.
         return await exit.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,

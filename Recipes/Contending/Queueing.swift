@@ -75,7 +75,8 @@ final class Queueing {
         self.isShared = isShared
         self.identity = identity
         self.report = report
-        id = AttemptID(drawnBy: attempt.client)
+        let drawn = AttemptID(drawnBy: attempt.client)
+        id = kind == .latch ? drawn.marked : drawn
         // Candidates change places, so they form no line.
         let role = kind == .latch ? nil : LocalLine.Role(isShared: isShared, looksShared: kind.isShared)
         lookout = QueueLookout(attempt, at: attempt.path, trusting: .init(role, hasReport: report != nil, attempt))

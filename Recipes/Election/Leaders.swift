@@ -120,7 +120,8 @@ extension MasterElection {
                     return Contender(
                         identity: String(decoding: node.bytes, as: UTF8.self), position: 0, isShared: false,
                         isHolder: true, sinceMilliseconds: node.stat.ctime, session: node.stat.ephemeralOwner,
-                        token: FencingToken(node.stat.czxid), path: path)
+                        token: try await Announcement.token(ofNodeAt: path, node.stat, with: following.client),
+                        path: path)
                 } catch let error where error.code == .noNode {
                     return nil
                 }

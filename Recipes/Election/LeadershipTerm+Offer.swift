@@ -3,21 +3,40 @@ import ConclaveCore
 
 /// The leader's side of a hand-over: it offers its place to one candidate and waits whether that takes it.
 extension LeadershipTerm {
+    private enum OfferOutcome { case made, candidateIsGone, latchMayWatch }
+
+    /// A second move is needed only if another candidate joins directly after the first move.
+    private static let requeueLimit = 2
+
     /// Whether the candidate has taken over; `false` if it has gone, or has not answered in time.
     ///
-    /// The candidate's own node is written, with what it held before, in the transaction of the offer: that wakes this
-    /// candidate and nobody else.
-    func offer(_ offer: String, to candidate: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
+    /// The transaction of the offer also writes the candidate's own node, with the data that it had. That wakes the
+    /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
+    func offer(to path: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
+        guard let first = CandidateNode(at: path) else { return false }
         let (hold, acl, date) = (hold, acl, NodePath.text(of: HandOver.dateName, below: hold.parent))
         return try await Attempt.run(hold.client, at: hold.parent) { attempt throws(ZooKeeperError) in
             let client = hold.client
+            var candidate = first
+            var offer = self.offerPath(to: candidate)
             do throws(ZooKeeperError) {
                 do throws(ZooKeeperError) {
                     try await client.create(date, [], mode: .persistent, acl: acl)
                 } catch let error where error.code == .nodeExists {
                     // It is written again whenever a term begins out of turn.
                 }
-                guard try await self.make(offer, to: candidate) else { return false }
+                let deadline = client.runtime.now.advanced(by: patience)
+                var outcome = try await self.make(offer, to: candidate)
+                for _ in 0..<Self.requeueLimit where outcome == .latchMayWatch {
+                    guard let moved = try await candidate.requeue(under: hold.path, by: deadline, attempt) else {
+                        candidate.warn(
+                            "a candidate has not answered a hand-over, and has lost its place", through: client)
+                        return false
+                    }
+                    (candidate, offer) = (moved, self.offerPath(to: moved))
+                    outcome = try await self.make(offer, to: candidate)
+                }
+                guard outcome == .made else { return false }
                 repeat {
                     // It goes with the takeover. The own node also goes when the leader gives up meanwhile, which leaves the
                     // offer.
@@ -48,28 +67,38 @@ extension LeadershipTerm {
         }
     }
 
-    /// Makes the offer; `false` if the candidate has gone.
-    private func make(_ offer: String, to candidate: String) async throws(ZooKeeperError) -> Bool {
+    private func offerPath(to candidate: CandidateNode) -> String {
+        guard let name = HandOver.offerName(from: NodeName(ofNodeAt: hold.path).text, to: candidate.name.text) else {
+            preconditionFailure("handOver has checked that \(hold.path) and \(candidate.path) have ids")
+        }
+        return candidate.sibling(name)
+    }
+
+    private func make(_ offer: String, to candidate: CandidateNode) async throws(ZooKeeperError) -> OfferOutcome {
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
-                let node = try await hold.client.data(at: candidate)
-                try await hold.client.transaction([
-                    .check(hold.path), .create(offer, [], mode: .ephemeral, acl: acl),
-                    .setData(candidate, node.data, version: node.stat.version),
-                ])
-                return true
+                let node = try await hold.client.data(at: candidate.path)
+                let operations: [WriteOperation] = [
+                    .create(offer, [], mode: .ephemeral, acl: acl),
+                    .setData(candidate.path, node.data, version: node.stat.version),
+                ]
+                let isWritten = try await candidate.writeUnlessLatchMayWatch(with: hold.client, acl: acl) {
+                    conditions throws(ZooKeeperError) in
+                    try await hold.client.transaction([.check(hold.path)] + conditions + operations)
+                }
+                return isWritten ? .made : .latchMayWatch
             } catch {
                 switch error.code {
                 // It has changed its data meanwhile.
                 case .badVersion: continue
-                case .nodeExists: return true
+                case .nodeExists: return .made
                 case .noNode where error.path == hold.path: throw ZooKeeperError(.holdLost, path: hold.path)
-                case .noNode: return false
+                case .noNode: return .candidateIsGone
                 default: throw error
                 }
             }
         }
-        throw ZooKeeperError(.badVersion, path: candidate, message: "the candidate changed its data repeatedly")
+        throw ZooKeeperError(.badVersion, path: candidate.path, message: "the candidate changed its data repeatedly")
     }
 
     /// Takes the offer back, and sees what has become of it.

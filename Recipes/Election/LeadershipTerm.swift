@@ -48,9 +48,9 @@ public final class LeadershipTerm: Sendable {
     /// Replaces what others see in ``MasterElection/leader()``; takes effect only while this is the leader.
     ///
     /// - Parameter identity: the text; other clients of the election read it as the candidate's identity.
-    /// - Cost: one request.
+    /// - Cost: two requests.
     public func announce(_ identity: String) async throws(ZooKeeperError) {
-        _ = try await hold.guarded([.setData(hold.path, Array(identity.utf8), version: nil)])
+        try await Announcement(hold: hold, identity: Array(identity.utf8), acl: acl).publish()
     }
 
     /// What proves the term to other processes; see ``Sequencer``.
@@ -63,6 +63,9 @@ public final class LeadershipTerm: Sendable {
     /// over, this client is still the leader. The new term is greater than this one, and later ones are greater than
     /// it.
     ///
+    /// If Curator's `LeaderLatch` or an earlier release waits directly behind the candidate, the candidate first moves
+    /// to the end of the queue. It stays there if it does not take over.
+    ///
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.
     ///   - timeout: how long the candidate may take.
@@ -70,21 +73,20 @@ public final class LeadershipTerm: Sendable {
     ///   has gone or has not answered in time.
     /// - Throws: `badArguments` for a candidate of another election or of another library's making; `holdLost` if the
     ///   term had ended; `cancelled`, after which it may still take over.
-    /// - Cost: 6 requests here, 4 for the candidate; until those who wait now have gone, 2 more for each new term.
+    /// - Cost: 7 requests here, 4 for the candidate; until those who wait now have gone, 2 more for each new term.
     public func handOver(
         to candidate: Contender, within timeout: Duration = .seconds(5)
     ) async throws(ZooKeeperError) -> Bool {
         guard hold.isLive else { throw hold.lostError() }
         let names = [hold.path, candidate.path].map { String(decoding: NodePath($0).name, as: UTF8.self) }
-        guard let offer = HandOver.offerName(from: names[0], to: names[1]), hold.path != candidate.path,
+        guard HandOver.offerName(from: names[0], to: names[1]) != nil, hold.path != candidate.path,
             NodePath(candidate.path).parent == NodePath(hold.parent)
         else {
             throw ZooKeeperError(
                 .badArguments, path: candidate.path, message: "this candidate cannot be handed over to")
         }
         try await hold.handOver { () async throws(ZooKeeperError) -> Bool in
-            try await self.offer(
-                NodePath.text(of: offer, below: hold.parent), to: candidate.path, for: timeout)
+            try await self.offer(to: candidate.path, for: timeout)
         }
         return hold.wasReleased
     }

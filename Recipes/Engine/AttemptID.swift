@@ -28,8 +28,8 @@ package struct AttemptID: Hashable, Sendable {
     /// The id for competing once more after the node of this attempt has gone.
     package var next: AttemptID { AttemptID(high: high, low: low &+ 1) }
 
-    /// With the mark that tells Conclave's leases from Curator's. 98 bits of the text stay random.
-    var forLease: AttemptID { AttemptID(high: LeaseMarks.idPrefix << 40 | high & 0xFF_FFFF_FFFF, low: low) }
+    /// With the mark that tells Conclave's leases and candidates from Curator's. 98 bits of the text stay random.
+    var marked: AttemptID { AttemptID(high: ContenderMarks.idPrefix << 40 | high & 0xFF_FFFF_FFFF, low: low) }
 
     /// Whether the bytes have the form of ``text``.
     static func isText(_ bytes: [UInt8]) -> Bool {

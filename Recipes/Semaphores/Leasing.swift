@@ -52,7 +52,7 @@ final class Leasing {
         self.attempt = attempt
         self.plan = plan
         self.permits = permits
-        id = AttemptID(drawnBy: attempt.client).forLease
+        id = AttemptID(drawnBy: attempt.client).marked
         leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
         let role = LocalLine.Role(isShared: false, looksShared: false)
         lookout = QueueLookout(

@@ -11,6 +11,13 @@ package enum ContenderMarks {
     package static let kazooLock: StaticString = "__lock__"
     package static let kazooRead: StaticString = "__rlock__"
 
+    /// The first 24 bits of the UUID in the names of Conclave's leases and candidates.
+    package static let idPrefix: UInt64 = 0xC0C1A7
+    private static let markedNamePrefix = "_c_" + String(idPrefix, radix: 16)
+
+    /// Whether a node is known to be Conclave's. Without the mark it is Curator's, or from an earlier release.
+    package static func hasMarkedID(_ name: some Sequence<UInt8>) -> Bool { name.starts(with: markedNamePrefix.utf8) }
+
     /// The only node of a lock without a queue. It has no number.
     package static let firstComeName = "lock"
 

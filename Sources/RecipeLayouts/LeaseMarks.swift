@@ -8,12 +8,8 @@ package enum LeaseMarks {
     /// Appended to the path of kazoo's `Semaphore`: its queue.
     package static let kazooQueueSuffix = "-__lock__"
 
-    /// The first 24 bits of the UUID in the name of Conclave's leases.
-    package static let idPrefix: UInt64 = 0xC0C1A7
-    private static let namePrefix = "_c_" + String(idPrefix, radix: 16)
-
     /// Whether the node of a lease is known to have been created by its grant.
-    package static func isGranted(_ name: ArraySlice<UInt8>) -> Bool { name.starts(with: namePrefix.utf8) }
+    package static func isGranted(_ name: ArraySlice<UInt8>) -> Bool { ContenderMarks.hasMarkedID(name) }
 
     /// Whether a lease node belongs to the head of the queue, which still waits.
     package static func isPending(

@@ -9,6 +9,18 @@ import Testing
 
 @Suite("Semaphores, revocation and lock-delay from the command line", .live, .runs(.conclave))
 struct HoldToolTests {
+    @Test("Revoke refuses an election, and leaves the leader's node untouched")
+    func revokeElection() async throws {
+        try await withServer { server in
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let term = try await MasterElection(client, at: "/e").campaign()
+                #expect(await ToolFixture(server: server.connectString).run("revoke", "/e").status == 1)
+                #expect(try await client.exists(term.path)?.version == 0)
+                await term.resign()
+            }
+        }
+    }
+
     @Test("A command runs with a lease; who gets none is told how many are out")
     func semaphore() async throws {
         try await withServer { server in

@@ -10,10 +10,10 @@ package enum RevokeTool: ToolCommand {
         details: """
             Asks every holder at PATH, as Curator's Revoker does, and prints whom it has asked. The holders decide what to do: \
             'conclave lock --revocable' stops its command. A Swift program waits for revocationRequested(), a Java program \
-            uses makeRevocable.
+            uses makeRevocable. An election is refused, because no leader listens for the request.
             """,
         options: ConnectionOptions.all, arguments: 1...1,
-        statuses: ConnectionOptions.statuses + [(ExitCode.failed, "nobody holds it")])
+        statuses: ConnectionOptions.statuses + [(ExitCode.failed, "nobody holds it, or PATH is an election")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 0, allowsRoot: true)
@@ -25,6 +25,9 @@ package enum RevokeTool: ToolCommand {
             }
             if holders.isEmpty {
                 holders = try await DistributedLock(client, at: path, order: .firstCome).contenders()
+            }
+            if holders.contains(where: { CandidateNode(at: $0.path) != nil }) {
+                throw ToolFailure("\(path) is an election, whose leader cannot be revoked; stop the leader's process")
             }
             var asked: [Contender] = []
             for holder in holders where try await contenders.requestRevocation(of: holder) { asked.append(holder) }

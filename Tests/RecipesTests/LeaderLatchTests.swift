@@ -1,0 +1,125 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import TestFixtures
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+/// Curator's `LeaderLatch` stalls for ever if the first event of its predecessor is no deletion.
+/// `Tests/Interop/run elections` makes the same calls beside the real one.
+@Suite("Elections beside a LeaderLatch", .onServer, .live)
+struct LeaderLatchTests {
+    /// Joins as a latch does, and returns the latch's node and its one watch.
+    private static func joinAsLatch(_ live: Live, behind predecessor: String) async throws -> (
+        path: String, watch: Watch
+    ) {
+        let client = try await live.connect()
+        let node = try await client.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
+        return (node.path, try await client.watchData(at: predecessor).change)
+    }
+
+    @Test("An announcement makes a latch look again, and the term, its token and its sequencer stay valid")
+    func announce() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path, identity: "old")
+            let term = try await election.campaign()
+            let (sequencer, latch) = (term.sequencer, try await Self.joinAsLatch(live, behind: term.path))
+            let next = try await LiveHandOverTests.candidate(live, "next")
+            try await Live.waitUntil(3, contendAt: live.path, with: client)
+            var leaders = election.leaders.makeAsyncIterator()
+            for identity in ["new", "newer"] {
+                try await term.announce(identity)
+                for seen in [try await election.leader(), try await leaders.next() ?? nil] {
+                    #expect(seen?.identity == identity && seen?.token == term.token)
+                }
+            }
+            #expect(try await latch.watch.fired().kind == .deleted)
+            try await client.transaction(sequencer.checks(using: client))
+            try await term.guarded([])
+            #expect(term.isLeading)
+
+            // An earlier release takes the czxid of the node for the token.
+            let seenByEarlierRelease = FencingToken(try #require(try await client.exists(term.path)).czxid)
+            try await client.delete(latch.path)
+            await term.resign()
+            #expect(try await next.value.token > seenByEarlierRelease)
+        }
+    }
+
+    @Test("A leader that has replaced its node still notices when the node is removed")
+    func removalAfterAnnouncement() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let term = try await MasterElection(client, at: live.path).campaign()
+            _ = try await Self.joinAsLatch(live, behind: term.path)
+            try await term.announce("new")
+            try await client.delete(term.path)
+            #expect(try await term.lost() == .nodeRemoved)
+        }
+    }
+
+    @Test("A latch that joins between the listing and the write of an announcement is noticed")
+    func latchJoinsLate() async throws {
+        try await Live.run { live in
+            let term = try await MasterElection(live.connect(), at: live.path).campaign()
+            let watch = Shared<Watch?>(nil)
+            let afterListing = StepTrigger(at: 2) {
+                // If the latch cannot join, the expectation below fails.
+                let latch = try? await Self.joinAsLatch(live, behind: term.path)
+                watch.change { $0 = latch?.watch }
+            }
+            try await afterListing.observe { try await term.announce("new") }
+            #expect(try await watch.value?.fired().kind == .deleted)
+        }
+    }
+
+    @Test("Without a latch, an announcement keeps the node and adds none", arguments: [0, 1])
+    func withoutLatch(others: Int) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let term = try await MasterElection(client, at: live.path).campaign()
+            if others > 0 { _ = try await LiveHandOverTests.candidate(live, "next") }
+            try await Live.waitUntil(1 + others, contendAt: live.path, with: client)
+            try await term.announce("new")
+            #expect(try await client.exists(term.path)?.czxid == term.token.zxid)
+            #expect(try await live.names(with: client).count == 1 + others)
+            await term.resign()
+        }
+    }
+
+    @Test("A hand-over makes the latch behind the candidate look again", arguments: [false, true])
+    func handOver(isCandidateLatch: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let chosen = isCandidateLatch ? nil : try await LiveHandOverTests.candidate(live, "chosen")
+            if isCandidateLatch { _ = try await Self.joinAsLatch(live, behind: term.path) }
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            let candidate = try await election.candidates()[1]
+            let latch = try await Self.joinAsLatch(live, behind: candidate.path)
+            let isTaken = try await term.handOver(to: candidate, within: .seconds(isCandidateLatch ? 0.1 : 60))
+            #expect(isTaken != isCandidateLatch && term.isLeading == isCandidateLatch)
+            #expect(try await latch.watch.fired().kind == .deleted)
+            if let chosen { #expect(try await chosen.value.token > term.token) }
+        }
+    }
+
+    @Test("A revocation that would stall a latch is left out, with a warning")
+    func revocation() async throws {
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let client = try await live.connect(options: recorder.options)
+            let term = try await MasterElection(client, at: live.path).campaign()
+            let latch = try await Self.joinAsLatch(live, behind: term.path)
+            let contenders = Contenders(client, at: live.path)
+            #expect(try await !contenders.requestRevocation(of: contenders.list()[0]))
+            await term.resign()
+            #expect(try await latch.watch.fired().kind == .deleted)
+            #expect(recorder.recipes.values.count { $0.level == .warning } == 1)
+        }
+    }
+}

@@ -134,6 +134,43 @@ struct DeadToolTests {
         }
     }
 
+    @Test(
+        "If only the guard is killed, the whole job is over before anything is released",
+        arguments: [["lock", "/h"], ["elect", "/h"], ["semaphore", "/h", "--limit", "1"], ["once", "/h"]])
+    func killedGuard(words: [String]) async throws {
+        try await withServer { server in
+            let (workerMark, daemonMark) = (StartMark(), StartMark())
+            defer { for mark in [workerMark, daemonMark] { mark.remove() } }
+            // `timeout` gives the worker a process group of its own.
+            let script = """
+                timeout 60 sh -c 'echo $$ > \(workerMark.path); exec sleep 60' &
+                setsid sh -c 'echo $$ > \(daemonMark.path); exec sleep 60' &
+                """
+            let holder = try await Holder(server, words, script: script)
+            let (worker, daemon) = (try await workerMark.number(), try await daemonMark.number())
+            defer { kill(daemon, SIGKILL) }
+            kill(holder.guardian, SIGKILL)
+            try await until { try await held(server) == 0 }
+            #expect(!Self.isRunning(worker) && Self.isRunning(daemon))
+            #expect(await holder.tool.wait() == .exited(code: 137))
+        }
+    }
+
+    @Test("The command ends although neither the tool nor its guard can react", arguments: [SIGKILL, SIGSTOP])
+    func lastResort(signalToGuard: Int32) async throws {
+        try await withServer { server in
+            let mark = StartMark()
+            defer { mark.remove() }
+            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > '\(mark.path)';")
+            let command = try await mark.number()
+            holder.tool.signal(.stop)
+            kill(holder.guardian, signalToGuard)
+            holder.tool.signal(.kill)
+            // The command would end by itself after a minute.
+            try await until(pollLimit: 5_000) { !Self.isRunning(command) }
+        }
+    }
+
     @Test("The guard ends although no server answers")
     func noServer() async throws {
         let server = try await ZooKeeperServer.startTemporary()

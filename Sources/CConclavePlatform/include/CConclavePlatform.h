@@ -68,6 +68,12 @@ static inline int conclave_end_with_parent(int signal) { return prctl(PR_SET_PDE
 /// prctl(PR_SET_CHILD_SUBREAPER): descendants of the calling process whose parent ends become its children.
 static inline int conclave_adopt_orphans(void) { return prctl(PR_SET_CHILD_SUBREAPER, 1UL, 0, 0, 0); }
 
+/// Starts a program that gets SIGKILL when the calling thread ends, which posix_spawn(3) cannot arrange.
+///
+/// The program joins the process group `group`, or leads a new one if that is 0. It ignores signal n if bit n of
+/// `ignored_signals` is set; all other signals have their default action. Returns the process id, or a negated errno.
+int conclave_spawn_tied(const char *path, char *const *arguments, char *const *environment, int group, uint32_t ignored_signals);
+
 /// prctl(PR_SET_DUMPABLE): the process leaves no core file behind when a signal ends it.
 static inline void conclave_leave_no_core(void) { (void)prctl(PR_SET_DUMPABLE, 0UL, 0, 0, 0); }
 

@@ -49,8 +49,16 @@ package final class Job: Sendable {
     private let overdue = OneShot<Bool>()
     /// Whether ``channel`` can be written to; it is closed when the job is over.
     private let isOpen = Mutex(true)
+    private let warn: @Sendable (String) -> Void
+    /// The last request to end that came after the guard had died; 0 if none has.
+    private let undeliveredSignal = Atomic<Int32>(0)
 
-    private init(guardian: Int32, channel: FileDescriptor) {
+    private static let killPauseMilliseconds = 20
+    /// After so many rounds of killing, about two seconds, the user is told that the job may not end.
+    private static let patientKillRounds = 100
+
+    private init(guardian: Int32, channel: FileDescriptor, warn: @escaping @Sendable (String) -> Void) {
+        self.warn = warn
         self.guardian = guardian
         self.channel = channel
     }
@@ -64,9 +72,10 @@ package final class Job: Sendable {
     ///   - patience: how long the job gets to end by itself if this process dies.
     ///   - hold: the job is stopped before this session's hold window closes.
     ///   - will: the session that the guard closes after the job if this process dies.
+    ///   - console: is told if the guard dies.
     package static func start(
         _ words: [String], environment: [String: String], input: [UInt8]? = nil, tool: String?, patience: Duration,
-        hold: JobHold? = nil, will: SessionWill? = nil
+        hold: JobHold? = nil, will: SessionWill? = nil, console: Console? = nil
     ) async throws(ToolFailure) -> Job {
         guard let name = words.first else { throw ToolFailure("no command to run") }
         guard let tool else {
@@ -97,7 +106,10 @@ package final class Job: Sendable {
                 // Before the job exists: this process may be stopped at any moment.
                 let orders = (window?.deadlines.orders ?? []) + (will?.orders ?? [])
                 try near.descriptor.writeAll(orders.flatMap(\.bytes))
-                job = Job(guardian: try spawn.start(), channel: near.descriptor)
+                let guardian = try GuardRegistry.start(spawn, isOwnProgram: tool == ProcessEnvironment.executable)
+                job = Job(guardian: guardian, channel: near.descriptor) {
+                    console?.errorLine("\(Tool.name): \(name): \($0)")
+                }
             } catch {
                 near.descriptor.close()
                 throw error
@@ -133,6 +145,8 @@ package final class Job: Sendable {
 
     package var isOver: Bool { over.value != nil }
 
+    var hasGuard: Bool { isOpen.withLock(\.self) }
+
     /// Waits until the job is over, or is being stopped because its hold window is about to close; `true` for the second. Not affected by
     /// cancellation.
     package func becomesOverdue() async -> Bool { await overdue.outcome() }
@@ -155,6 +169,11 @@ package final class Job: Sendable {
         isOpen.withLock { isOpen in
             // Fails when the job is over, or its guard has gone, which the thread notices. Five bytes are not split.
             if isOpen { _ = Socket(channel).send(order.bytes, from: 0) }
+            // A guard that has been stopped would neither read the order nor keep its deadlines.
+            if isOpen, case .stop = order { kill(guardian, SIGCONT) }
+            if !isOpen, case .signal(let number) = order, number == SIGTERM || number == SIGINT {
+                undeliveredSignal.store(number, ordering: .relaxed)
+            }
         }
     }
 
@@ -178,7 +197,8 @@ package final class Job: Sendable {
                     isOver = true
                     tell(.dismissed)
                 case .overdue: overdue.fire(true)
-                case .failed, .signal, .stop, .terminateAt, .killAt, .will, .dismissed: break
+                case .failed: isOver = true
+                case .signal, .stop, .terminateAt, .killAt, .will, .dismissed: break
                 }
                 started.fire(report)
                 if let ending { command.fire(ending) }
@@ -188,10 +208,10 @@ package final class Job: Sendable {
             isOpen = false
             channel.close()
         }
-        while waitpid(guardian, nil, 0) < 0, errno == EINTR {}
-        if !isOver, let process {
-            // Somebody has killed the guard. Without it nobody knows when the job is over, so it ends here.
-            if !Self.sharesTerminal { kill(-process, SIGKILL) } else if ending == nil { kill(process, SIGKILL) }
+        GuardRegistry.waitForEnd(of: guardian)
+        if !isOver {
+            started.fire(nil)
+            endWithoutGuard(command: process, isRunning: ending == nil)
             ending = .signalled(SIGKILL)
         }
         let last = ending ?? .signalled(SIGKILL)
@@ -199,6 +219,29 @@ package final class Job: Sendable {
         command.fire(last)
         over.fire(last)
         overdue.fire(false)
+    }
+
+    /// Kills the job after its guard has died. Returns only when the job is certainly over, because the caller then
+    /// releases the lock.
+    private func endWithoutGuard(command: Int32?, isRunning: Bool) {
+        #if !os(Linux)
+        // On Linux the kernel has killed the command, and its id may belong to another process by now.
+        if isRunning, let command { kill(command, SIGKILL) }
+        #endif
+        // One list of processes can miss a process that is just being started, but two in a row do not.
+        var (emptyLooks, rounds) = (0, 0)
+        while emptyLooks < 2 {
+            emptyLooks = GuardRegistry.killOrphans(group: Self.sharesTerminal ? nil : command) ? emptyLooks + 1 : 0
+            rounds += 1
+            if rounds == 1 { warn("its \(JobGuard.name) has died; killing the job") }
+            if rounds == Self.patientKillRounds {
+                warn("a part of the job may still run, so nothing is released; end that part, and then this process")
+            }
+            let (isStuck, signal) = (rounds >= Self.patientKillRounds, undeliveredSignal.load(ordering: .relaxed))
+            // The session is not closed, so the lock stays taken until the session expires.
+            if isStuck, signal != 0 { Signals.end(by: Signal(rawValue: signal)) }
+            ThreadHandle.pause(milliseconds: Self.killPauseMilliseconds * (isStuck ? 10 : 1))
+        }
     }
 }
 

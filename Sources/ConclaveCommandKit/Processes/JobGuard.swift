@@ -20,7 +20,8 @@ import Darwin
 /// ```
 ///
 /// The socket ends with the tool. On Linux the guard becomes the parent of programs whose own parent has ended. It is
-/// in a group of its own and ignores what others end by. ``JobRoster`` says who belongs to the job.
+/// in a group of its own and ignores what others end by. ``JobRoster`` says who belongs to the job. If the guard
+/// itself dies, the kernel kills the command, and the tool ends the rest; see ``GuardRegistry``.
 package enum JobGuard {
     /// What it is called in lists of processes: not like the tool, so that `killall -9 conclave` leaves it to do its
     /// work.
@@ -115,6 +116,8 @@ private final class GuardedJob {
             [.hangUp, .interrupt, .quit, .terminate, .user1, .user2, .brokenPipe]
                 + [SIGTSTP, SIGTTIN, SIGTTOU, SIGALRM].map(Signal.init(rawValue:)))
         ThreadHandle.nameCurrent(JobGuard.name)
+        // A guard that has been stopped must wake up when the tool dies.
+        ParentProcess.endWithIt(by: .resume)
         let adoptsOrphans = ParentProcess.adoptOrphans()
         do {
             command = try Self.start(spawn)
@@ -131,13 +134,13 @@ private final class GuardedJob {
     /// A file that the system does not know how to execute is a script of the shell, as everywhere.
     private static func start(_ spawn: Spawn) throws(SystemError) -> Int32 {
         do {
-            return try spawn.start()
+            return try spawn.startTiedToThisThread()
         } catch {
             guard error.errno.rawValue == ENOEXEC else { throw error }
             var script = spawn
             script.program = Array("/bin/sh".utf8)
             script.arguments = [script.program, spawn.program] + spawn.arguments.dropFirst()
-            return try script.start()
+            return try script.startTiedToThisThread()
         }
     }
 

@@ -22,7 +22,7 @@ final class SignalRelay: Sendable {
             defer { state.last = (signal, now) }
             if let last = state.last, last.signal == signal, now - last.at < Self.oneRequest { return nil }
             if state.job == nil { state.pending.append(signal) }
-            return isKey && Job.sharesTerminal ? nil : state.job
+            return isKey && Job.sharesTerminal && state.job?.hasGuard == true ? nil : state.job
         }
         job?.send(signal)
     }
@@ -50,7 +50,7 @@ extension Job {
             try Task.checkCancellation()
             let job = try await start(
                 words, environment: environment, input: input, tool: context.executable, patience: patience, hold: hold,
-                will: will)
+                will: will, console: context.console)
             relay.attach(job)
             return try await body(job)
         }

@@ -23,7 +23,7 @@ struct StepCommand: Sendable {
         do {
             job = try await Job.start(
                 words, environment: environment, input: input, tool: context.executable,
-                patience: hold?.patience ?? grace, hold: hold, will: will)
+                patience: hold?.patience ?? grace, hold: hold, will: will, console: context.console)
         } catch {
             throw CommandFailure(error)
         }

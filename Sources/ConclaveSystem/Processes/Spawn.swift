@@ -1,3 +1,5 @@
+import CConclavePlatform
+
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)
@@ -98,6 +100,30 @@ package struct Spawn: Sendable {
             &processID, name.pointers[0]!, &actions, &attributes, arguments.pointers, environment.pointers)
         guard result == 0 else { throw SystemError("posix_spawn", errno: Errno(rawValue: result)) }
         return processID
+    }
+
+    /// Starts the program so that, on Linux, it gets SIGKILL when the calling thread ends or this process dies.
+    ///
+    /// The kernel forgets that for a program that changes its user. ``program`` must be a path, and no descriptor can
+    /// be redirected.
+    package func startTiedToThisThread() throws(SystemError) -> Int32 {
+        precondition(input == nil && output == nil && shared == nil, "a tied program inherits its descriptors")
+        #if os(Linux)
+        let (name, arguments, environment) = (CStrings([program]), CStrings(arguments), CStrings(environment))
+        defer { for strings in [name, arguments, environment] { strings.free() } }
+        let groupID: Int32 =
+            switch group {
+            case .inherited: getpgrp()
+            case .own: 0
+            case .existing(let id): id
+            }
+        let ignored = Signals.ignoredAtStart.reduce(UInt32(0)) { $0 | UInt32(1) << $1.rawValue }
+        let result = conclave_spawn_tied(name.pointers[0], arguments.pointers, environment.pointers, groupID, ignored)
+        guard result > 0 else { throw SystemError("execve", errno: Errno(rawValue: -result)) }
+        return result
+        #else
+        return try start()
+        #endif
     }
 }
 

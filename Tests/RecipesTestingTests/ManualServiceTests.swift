@@ -18,7 +18,7 @@ private struct ManualServices: Sendable {
     func apply(_ limits: Limits) {}
 
     func elected() async throws {
-        try await withEnsembleClient(connectingTo: servers) { ensemble in
+        try await withEnsembleClient(connectingTo: servers, stopsOnSignal: true) { ensemble in
             try await withThrowingTaskGroup { group in
                 group.addTask {
                     let billing = MasterElection(

@@ -41,7 +41,7 @@ package struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvert
 /// Signals of the process: a handler set by sigaction(2) writes to a pipe, and a thread reads it and calls back.
 ///
 /// The pipe trick works whatever threads exist already and leaves no signal blocked, so that child processes inherit
-/// nothing odd. For command-line tools; a library must not use it.
+/// nothing odd. The library uses it only when a program asks for that; see ``ShutdownSignals``.
 package enum Signals {
     /// What whoever started this process had made it ignore: `nohup` SIGHUP, a shell what it starts in the background
     /// SIGINT and SIGQUIT. Programs that it starts ignore the same.
@@ -92,7 +92,20 @@ package enum Signals {
         }
     }
 
-    /// The same as a sequence, which keeps the last 16 signals that nobody has looked at.
+    /// Remembers how a signal is handled now, and returns a function that restores that.
+    static func saveAction(of signal: Signal) -> @Sendable () -> Void {
+        var action = sigaction()
+        sigaction(signal.rawValue, nil, &action)
+        let (bytes, handler) = (withUnsafeBytes(of: action) { Array($0) }, handlers.withLock { $0[signal] })
+        return {
+            var action = sigaction()
+            withUnsafeMutableBytes(of: &action) { $0.copyBytes(from: bytes) }
+            sigaction(signal.rawValue, &action, nil)
+            handlers.withLock { $0[signal] = handler }
+        }
+    }
+
+    /// Delivers signals as a sequence, which keeps the last 16 signals that nobody has looked at.
     package static func stream(of signals: [Signal]) throws(SystemError) -> AsyncStream<Signal> {
         let (stream, continuation) = AsyncStream.makeStream(of: Signal.self, bufferingPolicy: .bufferingNewest(16))
         try handle(signals) { continuation.yield($0) }

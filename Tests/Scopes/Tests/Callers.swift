@@ -78,7 +78,10 @@ actor ActorCaller: Caller {
             try await SharedConfiguration<Coded<Int>>(client, at: path).follow(as: "a", until: never) { _ in
                 local = add(await stage.stay())
             }
-        case .client: try await withEnsembleClient(connectingTo: "127.0.0.1:1") { _ in local = add(await stage.stay()) }
+        case .client:
+            try await withEnsembleClient(connectingTo: "127.0.0.1:1", stopsOnSignal: true) { _ in
+                local = add(await stage.stay())
+            }
         }
     }
 }
@@ -153,7 +156,10 @@ actor ActorCaller: Caller {
             try await SharedConfiguration<Coded<Int>>(client, at: path).follow(as: "a", until: never) { _ in
                 local = add(await stage.stay())
             }
-        case .client: try await withEnsembleClient(connectingTo: "127.0.0.1:1") { _ in local = add(await stage.stay()) }
+        case .client:
+            try await withEnsembleClient(connectingTo: "127.0.0.1:1", stopsOnSignal: true) { _ in
+                local = add(await stage.stay())
+            }
         }
     }
 }

@@ -14,6 +14,8 @@ package struct RecipeClient: SimulatedClient {
         /// If it is set the clients live like services, and their servers must begin with ``AgedNodes``. Each variant
         /// draws another scenario from a seed.
         var serviceVariant: UInt64?
+        /// Clients repeat writes that their servers refuse; see `ReplicaServer.Setup.refusesWrites`.
+        package var hasRefusals = false
 
         package init(
             families: [RecipeFamily] = RecipeFamily.mixed, planted: RecipeBug? = nil, scenario: Scenario? = nil
@@ -40,7 +42,8 @@ package struct RecipeClient: SimulatedClient {
         let service = setup.serviceVariant.map {
             Scenario(serviceWith: world.options, variant: $0, families: setup.families)
         }
-        let scenario = setup.scenario ?? service ?? Scenario(world.options, families: setup.families)
+        var scenario = setup.scenario ?? service ?? Scenario(world.options, families: setup.families)
+        if setup.hasRefusals { scenario.addRefusals() }
         let program = Program(scenario, planted: setup.planted, process: world.process, servers: world.serverCount)
         lifeline = Lifeline(program)
         program.enter(&world) { program.begin() }

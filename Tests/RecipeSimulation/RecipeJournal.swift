@@ -197,6 +197,9 @@ package struct RecipeJournal: Sendable {
     var uses: [Use] = []
     var attempts = 0
     var handOvers = 0
+    var failedRepairs = 0
+    /// Sessions that the program has closed without hearing of an unfinished repair.
+    var cleanlyClosedSessions: Set<SessionID> = []
     /// Attempts that were cancelled or ran out of time.
     var withdrawn = 0
     /// The present session; `.none` if there is none.

@@ -23,6 +23,11 @@ package struct Scenario: Sendable {
     /// The longest session timeout that a client asks for.
     var longestTimeoutMilliseconds: Int64 = 4_000
 
+    /// How often a client with a single session is closed soon after one of its calls was cancelled.
+    var closesPerMille: Int64
+    /// Clients repeat a write that their servers refuse without asking the leader.
+    var hasRefusals = false
+
     /// `nil` unless it is the run of a service; what follows is set only there.
     var situation: Situation?
     /// How often the work of a member of a double barrier fails.
@@ -59,7 +64,11 @@ package struct Scenario: Sendable {
         sessionMilliseconds = random.magnitude(1_000...60_000)
         handsOverPerMille = random.chance(perMille: 500) ? 0 : random.between(50...700)
         isLasting = random.chance(perMille: 400)
+        closesPerMille = isLasting || random.chance(perMille: 500) ? 0 : random.between(20...500)
     }
+
+    /// Adds the refused writes. Sessions become shorter than the time for which a cut-off server goes on serving.
+    mutating func addRefusals() { (hasRefusals, longestTimeoutMilliseconds) = (true, 1_000) }
 
     /// Nodes that are children of one recipe's node and belong to another.
     var neighbours: Set<String> {

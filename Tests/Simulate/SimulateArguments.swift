@@ -24,6 +24,8 @@ struct SimulateArguments {
     var triesLimits = false
     /// Clients move while they write, and count their requests anew.
     var clientsMove = false
+    /// Servers refuse and throttle writes by themselves.
+    var hasRefusals = false
     /// The ensemble grows and shrinks.
     var resizes = false
     /// Disks are damaged and replaced.
@@ -60,6 +62,8 @@ struct SimulateArguments {
         }
         if let names = given.text(SimulateOption.recipes) { recipes = try Self.families(names) }
         if isServices, recipes == nil { recipes = RecipeFamily.mixed }
+        hasRefusals = given.has(SimulateOption.refusals)
+        if hasRefusals, recipes == nil { recipes = RecipeBug.countsRefusals.families }
         if let names = given.text(SimulateOption.profile) { profiles = try Self.profiles(names) }
         for text in given.texts(SimulateOption.explore) { explored += try Self.bounds(text) }
 
@@ -75,8 +79,8 @@ struct SimulateArguments {
     }
 
     private func refuseConflicts(among options: [String]) throws(UsageError) {
-        if isServices, checksSpecification || triesLimits {
-            throw UsageError("--services goes with neither --specification nor --limits")
+        if isServices, checksSpecification || triesLimits || hasRefusals {
+            throw UsageError("--services goes with none of --specification, --limits and --refusals")
         }
         if clientsMove, recipes != nil || triesLimits || planted != nil || wantsTable || profiles.contains(.physics) {
             throw UsageError("--moves goes with none of --recipes, --services, --limits, --planted and physics")
@@ -173,11 +177,9 @@ struct SimulateArguments {
         let families = possible.isEmpty ? recipes : possible
         let options = options(profile)
         if isServices { return .services(profile, families: families, planted: bug, options: options) }
-        return RecipeSweep(
-            profile, servers: checked(.init()), clients: .init(families: families, planted: bug)
-        ) { seed in
-            RecipeSweep.shortened(options(seed))
-        }
+        var (servers, clients) = (checked(.init()), RecipeClient.Setup(families: families, planted: bug))
+        if hasRefusals || bug == .countsRefusals { (servers.refusesWrites, clients.hasRefusals) = (true, true) }
+        return RecipeSweep(profile, servers: servers, clients: clients) { RecipeSweep.shortened(options($0)) }
     }
 
     private func clusters(_ profile: FaultProfile) -> ClusterSweep {
@@ -224,6 +226,7 @@ struct SimulateArguments {
         if let observers { command += " --observers \(observers)" }
         if let recipes { command += " --recipes \(Self.names(recipes))" }
         if isServices { command += " --services" }
+        if hasRefusals { command += " --refusals" }
         if resizes { command += " --resize" }
         if damagesDisks { command += " --damage" }
         if clientsMove { command += " --moves" }

@@ -35,6 +35,9 @@ enum SimulateOption {
     static let moves = OptionSpecification(
         "--moves", repeats: true,
         help: "clients move between servers with writes in flight, and reuse their xids as kazoo does")
+    static let refusals = OptionSpecification(
+        "--refusals", repeats: true,
+        help: "clients use locks and elections at servers that refuse or throttle writes without their leader")
     static let resize = OptionSpecification(
         "--resize", repeats: true, help: "the ensemble grows from one voter to three and five, and shrinks to three")
     static let damage = OptionSpecification(
@@ -60,7 +63,8 @@ enum SimulateOption {
         "simulate", summary: "runs whole clusters in simulated time, one for each seed, and checks every promise",
         usage: "[OPTIONS]",
         options: [
-            seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, resize,
+            seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
+            resize,
             damage, withOperator, specification, explore, seconds, planted,
         ])
 

@@ -7,7 +7,7 @@ extension SessionDriver {
     // MARK: Closing
 
     /// Ends the session and returns when it has ended; see ``ZooKeeperClient/close()``.
-    func close() async {
+    package func close() async {
         closeInBackground()
         await isOver.outcome()
         await untilHeard()

@@ -53,6 +53,7 @@ struct ClusterOptions: Sendable {
     var weights: [EnsembleConfiguration.Weight] = []
     var readOnlyMode = false
     var forceSnapshotSync = false
+    var refusesWrites = false
 
     init(_ options: SimulationOptions, triesLimits: Bool = false) {
         servers = options.servers
@@ -225,6 +226,12 @@ struct ClusterOptions: Sendable {
         options.backPressure.outstandingBytes = outstandingBytes
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
+        if refusesWrites {
+            options.access.openNodes = .refuse
+            if id.rawValue.isMultiple(of: 2) {
+                (options.backPressure.requestsInProgress, options.backPressure.longestWaitMilliseconds) = (2, 5)
+            }
+        }
         return options
     }
 

@@ -20,6 +20,8 @@ package struct ReplicaServer: SimulatedServer {
         package var variesTimeouts: Bool
         /// Every step is checked against the model of ZAB.
         package var checksSpecification = false
+        /// Servers refuse open ACLs without asking the leader, and every second server also throttles requests.
+        package var refusesWrites = false
         /// How often empty containers are removed, instead of what the seed says.
         package var containerMilliseconds: Int64?
         /// What a server has that starts for the first time.
@@ -101,6 +103,7 @@ package struct ReplicaServer: SimulatedServer {
         if setup.variesTimeouts { cluster.timing = .drawn(seed: world.random.next()) }
         if let milliseconds = setup.containerMilliseconds { cluster.containerMilliseconds = milliseconds }
         if setup.planted == .worksWithoutBudget { cluster.turnNanoseconds = nil }
+        cluster.refusesWrites = setup.refusesWrites
         setup.adjust?(&cluster)
         self.cluster = cluster
         triesLimits = setup.triesLimits

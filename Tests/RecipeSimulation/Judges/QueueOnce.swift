@@ -3,8 +3,8 @@ import Recipes
 
 /// An item whose put was answered is in the queue once, any other at most once, until somebody is told that it is his: once.
 ///
-/// Every item is like no other, by which it is known. An item that went although nobody was told has gone with the session that took
-/// it. What was taken for somebody who had left is back, as another node. What consumers finish with may come again if their answer
+/// Every item is like no other, by which it is known. An item that went although nobody was told has gone with a session that expired,
+/// or whose close reported it. What was taken for somebody who had left is back, as another node. What consumers finish with may come again if their answer
 /// was lost; they had claimed it. Source: documentation of `DistributedQueue`.
 struct QueueOnce: RecipeJudge {
     static let name = "queue: an item is put once and taken once"
@@ -22,6 +22,7 @@ struct QueueOnce: RecipeJudge {
         var lives: [[UInt8]: [RecipeHistory.Life]] = [:]
         for life in run.history.lives(below: nodes.items) { lives[place.payload(of: life), default: []].append(life) }
         var taken: [[UInt8]: Int] = [:]
+        let cleanlyClosed = Set(run.journals.flatMap(\.journal.cleanlyClosedSessions))
         var finished: Set<[UInt8]> = []
         for take in run.journals.flatMap(\.journal.takes) where take.path == nodes.items {
             if take.isByConsumer { finished.formUnion(take.payloads) }
@@ -46,9 +47,17 @@ struct QueueOnce: RecipeJudge {
             {
                 return "\(last.path) was taken by session \(last.deleter), and nobody was told"
             }
+            if count == 0, last.deleted != nil, cleanlyClosed.contains(last.deleter), !wasDelivered(last, run, nodes) {
+                return "\(last.path) was lost when session \(last.deleter) was closed, and that was not reported"
+            }
         }
         return lives.values.flatMap(\.self).map(\.path).min().map { "\($0) was put by nobody" }
             ?? claims(run, nodes)
+    }
+
+    /// Whether a consumer that had claimed the item removed it. Such a consumer has done the work.
+    private static func wasDelivered(_ item: RecipeHistory.Life, _ run: RecipeCase, _ nodes: QueueNodes) -> Bool {
+        run.history.lives(below: nodes.claims).contains { $0.deleted == item.deleted && $0.created != item.deleted }
     }
 
     /// Whoever finishes with an item takes it out together with the claim on it, which must be the own one.

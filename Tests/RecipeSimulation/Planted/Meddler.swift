@@ -207,6 +207,8 @@ struct Meddler: Sendable {
             return
         }
         switch (asked.meant, body) {
+        // The client takes this code for an answer from the leader.
+        case (.create, _) where bug == .countsRefusals && error == .invalidACL: error = .nodeExists
         case (.delete, _) where bug == .ignoresLostHold && error == .noNode: error = .ok
         case (.multi, .multi(let results)) where bug == .repeatsLastNumber: body = .multi(results.map(Self.lowered))
         case (.getChildren2(let path, _, _), .children(let names, let stat)):

@@ -71,6 +71,8 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     case overstaysWindow
     /// Guarded writes go without their guard.
     case writesUnguarded
+    /// A write that a server refuses by itself extends the hold window.
+    case countsRefusals
 
     // The end.
     /// A removal whose answer is lost is not tried again (CURATOR-462, 315, 335).
@@ -79,6 +81,8 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     case leavesCancelled
     /// The lock node is removed by name, whoever's it is by then.
     case removesByName
+    /// A client closes its session without waiting for its repairs, so an interrupted take loses its item.
+    case closesBeforeRepairs
 
     // In the life of a service.
     /// Lasting state is acknowledged in a container, which is removed with the last lock below it.
@@ -106,6 +110,7 @@ extension RecipeBug {
     var isOnTheWire: Bool {
         switch self {
         case .takesLeaseTooMany, .ignoresRoom, .leavesAtOnce, .takesRepetitionForNew, .writesUnguarded,
+            .closesBeforeRepairs,
             .tellsLongerTimeout, .downgradeEndsScope, .countsOutage, .ignoresRank, .missesDepartures:
             false
         default: true
@@ -125,7 +130,7 @@ extension RecipeBug {
     /// The recipes in which the mistake can be made.
     package var families: [RecipeFamily] {
         switch self {
-        case .watchesFirst, .takesEventForGrant: [.lock, .election]
+        case .watchesFirst, .takesEventForGrant, .countsRefusals: [.lock, .election]
         case .forgesReceipt: [.lock, .election, .readWrite, .delayedLock]
         case .claimsBlindly, .forgetsMissedTimes: [.schedule]
         case .abortsBlindly, .votesLate, .waitsForCoordinator: [.agreement]
@@ -138,7 +143,7 @@ extension RecipeBug {
         case .looksAtOneLock: [.multiLock]
         case .writesBlindly: [.counter, .configurationSet]
         case .repeatsUnasked: [.lock, .election, .multiLock, .queue, .commands]
-        case .finishesBlindly: [.queue, .boundedQueue]
+        case .finishesBlindly, .closesBeforeRepairs: [.queue, .boundedQueue]
         case .ignoresRoom: [.boundedQueue]
         case .countsItselfTwice: [.doubleBarrier, .countBarrier, .latch]
         case .takesLossForAbsence: [.gate]

@@ -24,17 +24,6 @@ struct DecisionWait: Sendable {
     let end: Instant
 }
 
-/// Ends the waits of a participant that serves no longer.
-struct DutyWatcher: ClientInstruments {
-    let program: Program
-
-    func happened(_ event: RecipeEvent) {
-        if event.kind == .lost || event.kind == .released {
-            program.decisionWaits.removeAll { $0.token == event.token }
-        }
-    }
-}
-
 /// Takes its time, and fails now and then. The value of a change is its timeout.
 private struct Party: AgreementParticipant {
     let program: Program

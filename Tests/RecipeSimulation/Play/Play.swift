@@ -27,6 +27,7 @@ struct Play: Sendable {
             for _ in 0..<scenario.actors { group.addTask { await act() } }
             for place in scenario.places { group.addTask { await follow(place) } }
             group.addTask { await beat() }
+            if scenario.hasRefusals { group.addTask { await repeatRefusedWrite() } }
             group.addTask { await lookOnce() }
             group.addTask { await endInTime() }
             if let ensemble = sessions as? EnsembleClient {
@@ -65,6 +66,18 @@ struct Play: Sendable {
         }
     }
 
+    /// Repeats a write with an open ACL, which a server refuses even while it is cut off from its leader.
+    private func repeatRefusedWrite() async {
+        while await program.pause(30), !isOver {
+            do throws(ZooKeeperError) {
+                try await client.create("/out/open", acl: .open)
+            } catch {
+                if error.code == .invalidACL { program.journal.count("refused writes") }
+                if error.code == .throttled { program.journal.count("throttled writes") }
+            }
+        }
+    }
+
     /// At the end asks for the newest state, so that whatever there was to be told until then has been told.
     private func lookOnce() async {
         while await program.pause(60_000) {}
@@ -85,7 +98,21 @@ struct Play: Sendable {
     private func endInTime() async {
         guard !scenario.isLasting, let longest = scenario.sessionMilliseconds else { return }
         let time = program.chance { 500 + $0.magnitude(500...longest) }
-        if await program.pause(time) { await client.close() }
+        if await program.pause(time) { await close() }
+    }
+
+    private func close() async {
+        if program.planted == .closesBeforeRepairs { return await client.driver.close() }
+        await client.close()
+    }
+
+    /// Now and then closes the client after a cancellation, at once or a moment later, as a service does at shutdown.
+    private func closeAfterCancellation() async {
+        guard scenario.closesPerMille > 0, program.chance({ $0.chance(perMille: scenario.closesPerMille) }),
+            await program.pause(program.chance { $0.magnitude(1...2_000) - 1 })
+        else { return }
+        program.journal.count("closes after a cancellation")
+        await close()
     }
 
     // MARK: Actors
@@ -173,7 +200,9 @@ struct Play: Sendable {
         let task = Task(executorPreference: program.process) { await judged { try await attempt(nil) } }
         program.aside {
             // At the end everybody is to get what is waited for.
-            if await program.pause(patience) { task.cancel() }
+            guard await program.pause(patience) else { return }
+            task.cancel()
+            await closeAfterCancellation()
         }
         return await task.value
     }

@@ -120,9 +120,11 @@ final class Program: @unchecked Sendable {
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .milliseconds(chance { $0.between(400...scenario.longestTimeoutMilliseconds) })
         options.connectTimeout = .seconds(10)
-        if scenario.places.contains(where: { $0.family == .agreement }) {
-            options.instruments = DutyWatcher(program: self)
+        if scenario.places.contains(where: { $0.family == .agreement || $0.isQueueOfItems }) {
+            options.instruments = EventWatcher(program: self)
         }
+        // With an identity, the nodes of recipes get an ACL that the servers accept.
+        if scenario.hasRefusals { options.credentials = [Credential(scheme: "digest", secret: Array("a:b".utf8))] }
         let hosts = (1...servers).map { "s\($0):2181" }.joined(separator: ",")
         if scenario.isLasting { return await live(with: hosts, options) }
         while !process.isDead {
@@ -131,8 +133,12 @@ final class Program: @unchecked Sendable {
             else { continue }
             (journal.session, journal.follower) = (client.sessionID, client.sessionID)
             self.client = client
+            let failedRepairs = journal.failedRepairs
             await Play(self, client).run()
-            await client.close()
+            if planted != .closesBeforeRepairs { await client.close() }
+            if !process.isDead, client.state == .closed, journal.failedRepairs == failedRepairs {
+                journal.cleanlyClosedSessions.insert(client.sessionID)
+            }
             believe()
             (self.client, kept) = (nil, [])
         }
@@ -251,6 +257,7 @@ final class Program: @unchecked Sendable {
     func judge(_ error: any Error) {
         guard let error = error as? ZooKeeperError, !process.isDead, planted == nil else { return }
         switch error.code {
+        case .throttled where scenario.hasRefusals: break
         case .sequenceExhausted where scenario.situation == .aged: journal.count("calls beyond the last number")
         case .nodeExists where scenario.situation == .aged:
             process.tell { $0.fail("numbers end with sequenceExhausted", "\(error)") }

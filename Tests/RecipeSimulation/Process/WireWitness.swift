@@ -166,6 +166,8 @@ struct WireWitness: Sendable {
         guard let asked = asked.popFirst(), asked.xid == header.xid else {
             return world.fail("answers come in the order of questions", "answer \(header.xid) of session \(session)")
         }
+        // A server gives these refusals by itself, without a transaction.
+        if header.error == .invalidACL || header.error == .throttled { return }
         // That the session is over says nothing about the tree.
         guard let operation = asked.operation, header.error != .sessionExpired, header.error != .sessionMoved else {
             return

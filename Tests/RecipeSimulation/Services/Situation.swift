@@ -47,6 +47,7 @@ extension Scenario {
         let situation = random.pick(Situation.all(of: place.family))
         self.situation = situation
         places = [place]
+        closesPerMille = 0
         restMilliseconds = random.magnitude(20...300)
         holdMilliseconds = random.magnitude(2...300)
         patienceMilliseconds = random.magnitude(5...1_000)

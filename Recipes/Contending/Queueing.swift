@@ -350,7 +350,7 @@ final class Queueing {
         do throws(ZooKeeperError) {
             try await client.deleteIfPresent(node(own.name.text))
         } catch {
-            if !error.isSessionOver { abandon(own) }
+            if Cleaner.retries(after: error) || error.code == .cancelled { abandon(own) }
         }
     }
 

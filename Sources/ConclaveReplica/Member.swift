@@ -12,6 +12,8 @@ struct Member: Sendable {
     let options: EnsembleOptions
     /// When the event happened that is being dealt with.
     private(set) var moment: Moment
+    /// Equal to `moment.now`. It is stored because a debug build copies the whole member to call a getter.
+    private(set) var now: Instant
     var server: ServerMachine
     var log: ReplicatedLog
     var storage: StorageScheduler
@@ -32,6 +34,7 @@ struct Member: Sendable {
         self.membership = membership
         self.server = server
         self.log = log
+        self.now = now
         moment = Moment(now, WallTime(milliseconds: 0))
         storage = StorageScheduler(rules, now: now)
         snapshots = Snapshotter(rules, of: options.myID, replayed: replayed, treeBytes: server.tree.snapshotBytes)
@@ -42,9 +45,10 @@ struct Member: Sendable {
             announcing: addresses.map { PeerAddress(host: $0.host, port: $0.electionPort) }, now: now)
     }
 
-    var now: Instant { moment.now }
-
-    mutating func advance(to next: Moment) { moment = Moment(max(now, next.now), next.wall) }
+    mutating func advance(to next: Moment) {
+        now = max(now, next.now)
+        moment = Moment(now, next.wall)
+    }
 
     mutating func close(_ link: LinkID, _ reason: String) {
         snapshots.forget(link)
@@ -92,8 +96,11 @@ struct Member: Sendable {
 
     /// As long as the clients of this moment allow.
     var commitStep: CommitStep {
-        server.connections.budget.isLimited
-            ? CommitStep(connections: server.connections.statistics.connections) : .unlimited
+        // The getter is mutating only so that a debug build does not copy the whole member at every step.
+        mutating get {
+            server.connections.budget.isLimited
+                ? CommitStep(connections: server.connections.statistics.connections) : .unlimited
+        }
     }
 
     // MARK: Log and disk
@@ -146,8 +153,10 @@ struct Member: Sendable {
 
     /// When a snapshot that waits is to begin.
     var snapshotDeadline: Instant {
-        let isDue = snapshots.isDue && isTreeOnDisk && !storage.isStopping && !lineage.isWrong
-        return (isDue || snapshots.replacesHistory) && !snapshots.isRunning ? snapshots.notBefore : .distantFuture
+        if snapshots.isRunning { return .distantFuture }
+        if snapshots.replacesHistory { return snapshots.notBefore }
+        guard snapshots.isDue, isTreeOnDisk, !storage.isStopping, !lineage.isWrong else { return .distantFuture }
+        return snapshots.notBefore
     }
 
     /// Begins a snapshot if somebody needs one, or goes on with the one that is being made.

@@ -34,15 +34,22 @@ extension SimulatedDisk.Inode {
 }
 
 extension SimulatedDisk.Image {
+    private static let zeroSector = [UInt8](repeating: 0, count: SimulatedDisk.sectorBytes)
+
     /// Copies one sector; the size does not change, except to make room for it.
     mutating func take(_ sector: Int, from other: Self) {
         let start = sector * SimulatedDisk.sectorBytes
         let end = min(start + SimulatedDisk.sectorBytes, other.size)
         guard start < end else { return }
-        if content.count < end { content.append(contentsOf: repeatElement(0, count: end - content.count)) }
+        // Loops over bytes would dominate a debug build, so every step here copies a whole array.
+        while content.count < end { content += Self.zeroSector.prefix(end - content.count) }
         var bytes = start < other.content.count ? Array(other.content[start..<min(end, other.content.count)]) : []
-        bytes.append(contentsOf: [UInt8](repeating: 0, count: end - start - bytes.count))
-        content.replaceSubrange(start..<end, with: bytes)
+        bytes += Self.zeroSector.prefix(end - start - bytes.count)
+        unsafe content.withUnsafeMutableBytes { target in
+            unsafe bytes.withUnsafeBytes {
+                unsafe UnsafeMutableRawBufferPointer(rebasing: target[start..<end]).copyMemory(from: $0)
+            }
+        }
         size = max(size, end)
     }
 

@@ -188,7 +188,10 @@ extension ReplicaMachine {
     /// What the transactions take in memory that wait for the disk.
     package var backlogBytes: Int { member.storage.backlog.bytes }
     /// What is decided about the history and not yet requested of storage.
-    package var waitingStepCount: Int { member.storage.waitingCount }
+    package var waitingStepCount: Int {
+        // The getter is mutating only so that a debug build does not copy the whole machine after every event.
+        mutating get { member.storage.waitingCount }
+    }
 
     package func waitingStep(_ index: Int) -> StorageStep { member.storage.waitingStep(index) }
 }

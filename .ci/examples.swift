@@ -2,14 +2,20 @@
 import Recipes
 
 struct Store: Sendable {
+    func read(fencingToken: FencingToken) async throws -> Int { 0 }
     func write(_ order: Int, fencingToken: FencingToken) async throws {}
     func reserve(_ pieces: Int, for id: String) async throws {}
     func ship(_ id: String) async throws {}
     func release(_ id: String) async throws {}
 }
+struct Database: Sendable {
+    func execute(_ statement: String, _ values: [String: Int64]) async throws -> Int { 1 }
+    func integer(_ query: String, _ values: [String: Int64]) async throws -> Int64 { 0 }
+}
 struct Metrics: Sendable { var leading = false }
 struct Limits: Codable, ConfigurationValue { var rate: Int }
 
+let database = Database()
 let store = Store()
 nonisolated(unsafe) var metrics = Metrics()  // never run
 let order = 4711
@@ -17,7 +23,6 @@ let servers = "127.0.0.1:2181"
 let password = "secret"
 let paid = Array("paid".utf8)
 let token = FencingToken(rawValue: 1)
-let write = 1
 let records = [1, 2, 3]
 
 @Sendable func apply(_ values: Any?...) {}

@@ -16,7 +16,8 @@ public final class LeadershipTerm: Sendable {
 
     deinit { hold.abandon() }
 
-    /// The number of the term: greater than that of every earlier term; send it along with every effect (S10).
+    /// The number of the term: greater than that of every earlier term (S10).
+    /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
     public var token: FencingToken { hold.token }
 
     /// The path of the candidate's node, as the client that was elected sees it.

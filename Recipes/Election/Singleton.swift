@@ -11,8 +11,8 @@ public import ConclaveCore
 /// Every process calls ``run(_:)``; in one of them the service runs. Unlike ``MasterElection`` it starts a service again
 /// that has failed.
 ///
-/// - **Guarantee**: S10 of the safety statement: the service is cancelled when its term ends early; send the token
-///   along with every effect.
+/// - **Guarantee**: S10 of the safety statement: the service is cancelled when its term ends early. Fence its
+///   reads and writes with the term's token; see ``FenceGuard``.
 /// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes a session of its own.
 /// - **Session loss**: the service is cancelled; when it has ended a new session stands as a candidate again.
 /// - **Cost**: see `docs/LeaderElection.md`.

@@ -1,13 +1,28 @@
 /// The resource's side of fencing: refuses tokens below the highest seen (S4).
 ///
-/// Keep one per protected thing, next to it: in the same transaction, file or actor as the data, and store ``highest``
-/// with it: a guard that forgets protects nothing. A value without a lock of its own: whoever serialises access to the
-/// data serialises access to its guard.
+/// Ask the guard before every read as well as before every write. If only writes are checked, a stale holder can write
+/// between the new holder's read and its write, and that accepted update is then overwritten. This holds for the tokens
+/// of locks, terms, ``Once``, shares and deliveries alike.
 ///
 /// ```swift
-/// try fence.admit(token)        // throws StaleToken for a holder that has been overtaken
-/// apply(write)
+/// actor Account {
+///     private var fence = FenceGuard()
+///     private var balance = 0
+///
+///     func read(token: FencingToken) throws(StaleToken) -> Int {
+///         try fence.admit(token)  // From now on, older holders cannot write.
+///         return balance
+///     }
+///
+///     func write(_ newBalance: Int, token: FencingToken) throws(StaleToken) {
+///         try fence.admit(token)
+///         balance = newBalance
+///     }
+/// }
 /// ```
+///
+/// Keep one guard for each protected thing. It has no lock of its own, so use it in the same transaction or actor as the
+/// data. Store ``highest`` with the data whenever it changes, because a guard that forgets protects nothing.
 public struct FenceGuard: Hashable, Sendable, Codable {
     /// The highest token admitted so far; `nil` before the first.
     public private(set) var highest: FencingToken?
@@ -24,7 +39,7 @@ public struct FenceGuard: Hashable, Sendable, Codable {
     }
 }
 
-/// A write that came with the token of a holder that has been overtaken by a newer one.
+/// A read or write that came with the token of a holder that has been overtaken by a newer one.
 public struct StaleToken: Error, Hashable, Sendable, CustomStringConvertible {
     /// The token that came.
     public let token: FencingToken

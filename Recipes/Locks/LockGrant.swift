@@ -30,8 +30,8 @@ public final class LockGrant: Sendable {
 
     deinit { if !isNested { hold.abandon() } }
 
-    /// The number to send along with every effect on a resource that checks it; see ``FencingToken`` and
-    /// ``FenceGuard``.
+    /// The fencing token.
+    /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
     public var token: FencingToken { hold.token }
 
     /// Whether it is held exclusively or shared.

@@ -71,7 +71,8 @@ public struct Partitioner: Sendable {
         /// The lock that stands for it: its hold window, its loss and its guarded writes.
         public let grant: LockGrant
 
-        /// The number to send along with every effect: greater than that of every earlier member that had this share.
+        /// A token that is higher than that of every earlier owner of this share.
+        /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
         public var token: FencingToken { grant.token }
     }
 

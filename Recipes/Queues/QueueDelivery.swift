@@ -45,6 +45,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     deinit { hold.abandon() }
 
     /// Grows from delivery to delivery: what was written with an older one for the same item can be refused.
+    /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
     public var token: FencingToken { hold.token }
 
     /// Whether this consumer still has the item, as far as it can know.

@@ -11,7 +11,8 @@ extension Schedule {
         public let firstDueMilliseconds: Int64
         /// 1, or more after a run for the same time was interrupted.
         public let attempt: Int
-        /// Above the tokens of all earlier runs. Send it along with every effect; see ``FencingToken``.
+        /// A token that is higher than those of all earlier runs.
+        /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
         public let token: FencingToken
         /// Whether it was asked for with ``Schedule/runNow()``. Its due time is the time of that call.
         public let isManual: Bool

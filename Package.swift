@@ -141,6 +141,8 @@ let package = Package(
         .executableTarget(
             name: "lock-holder", dependencies: ["Recipes"], path: "Benchmarks/LockHolder", swiftSettings: strict),
         .executableTarget(
+            name: "first-service", dependencies: ["Recipes"], path: "Benchmarks/FirstService", swiftSettings: strict),
+        .executableTarget(
             name: "conclave-bench",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient",
@@ -296,6 +298,8 @@ let package = Package(
                 "WireFixtures", "ConclaveSystem", "ConclaveServer", "TestLanes",
             ],
             swiftSettings: strict),
+        .executableTarget(
+            name: "interop-holder", dependencies: ["Recipes"], path: "Tests/Interop/swift", swiftSettings: strict),
         .executableTarget(name: "type-sizes", path: "Tests/TypeSizes", swiftSettings: strict),
         .testTarget(name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], swiftSettings: strict),
     ]

@@ -56,10 +56,15 @@ struct ManualServiceTests {
 
     @Test(
         "The services that are run here are those of the manual",
-        arguments: [("ServerApplications", "runBilling"), ("LeaderElection", "Singleton(")])
-    func sameText(name: String, mark: String) throws {
+        arguments: [
+            ("ServerApplications", "runBilling", #filePath), ("LeaderElection", "Singleton(", #filePath),
+            ("ServerApplications", "runBilling", #filePath + "/../../../Benchmarks/FirstService/FirstService.swift"),
+        ] as [(String, String, String)])
+    func sameText(name: String, mark: String, file: String) throws {
         let page = URL(fileURLWithPath: #filePath + "/../../../docs/\(name).md").standardized
-        let source = try String(contentsOfFile: #filePath, encoding: .utf8).filter { !$0.isWhitespace }
+        let source = try String(contentsOf: URL(fileURLWithPath: file).standardized, encoding: .utf8).filter {
+            !$0.isWhitespace
+        }
         let examples = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```swift\n").dropFirst()
             .map { $0.components(separatedBy: "```")[0] }.filter { $0.contains(mark) }
         #expect(examples.count == 1)

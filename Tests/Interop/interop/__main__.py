@@ -19,7 +19,7 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
            "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
            "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
-           "failover", "differential", "locks", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
+           "failover", "differential", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "metric_causes", "alerts", "recipe_views", "databases", "engines")
 
@@ -27,8 +27,11 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
-BOTH = ("client", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
+BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
         "migration-restart")
+
+#: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
+SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "elections-releases", "client-optimized")
 
 
 class Check(typing.NamedTuple):
@@ -62,6 +65,7 @@ def main():
     parser.add_argument("checks", nargs="*", help="names of checks, or beginnings of names; none: all")
     parser.add_argument("--list", action="store_true", help="say what there is")
     parser.add_argument("--long", action="store_true", help="everything, more often and longer")
+    parser.add_argument("--part", choices=("fast", "slow"), help="only the checks of .ci/run's gate, or only the others")
     parser.add_argument("--apache", choices=releases.RELEASES, metavar="VERSION",
                         help=f"everything against this release of Apache's: {' or '.join(releases.RELEASES)}")
     parser.add_argument("--prove", action="store_true",
@@ -86,6 +90,11 @@ def main():
                   if any(check.name == wanted or check.name.startswith(wanted + "-") for wanted in options.checks)]
     elif not options.long and not options.only:
         checks = [check for check in checks if not check.is_long]
+    if options.part:
+        checks = [check for check in checks if check.name.startswith(SLOW) == (options.part == "slow")]
+    if options.only:
+        # A check that runs beside others measures no time, and ends before the optimising compiler has paid off.
+        harness.jit_level = 1
     harness.proving = options.prove
 
     def interrupted(number, _):

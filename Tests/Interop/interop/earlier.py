@@ -1,43 +1,63 @@
-"""The tool of the last release and this one use the same locks, queues, ids, counters and configurations at the same time."""
+"""The tool of an earlier release and this one use the same locks, queues, ids, counters and configurations at the same time."""
 
 import concurrent.futures
+import fcntl
+import hashlib
 import json
 import os
 import shutil
 import subprocess
+from pathlib import Path
 
 from . import harness
 from .harness import Skipped, expect, expect_equal, wait_until
 from .releases import ROOT
 
 COMMIT = "cdefad8"
-FOLDER = os.path.join(ROOT, ".build", f"release-{COMMIT}")
+RELEASES = ("272c13c", "cdefad8", "e99d3c0")
+#: Outside of .build, because a release never changes and a new clone can use the same programs.
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "conclave")
+HOLDER = Path(ROOT, "Tests", "Interop", "swift", "Holder.swift")
 ROUNDS = 8
 
 
 def earlier_tool():
     """The tool of that commit: named by CONCLAVE_EARLIER, or built once from the history."""
-    if named := os.environ.get("CONCLAVE_EARLIER"):
-        return named
-    tool = os.path.join(FOLDER, "conclave")
-    if os.access(tool, os.X_OK):
-        return tool
-    known = shutil.which("git") and subprocess.run(["git", "-C", ROOT, "cat-file", "-e", COMMIT + "^{commit}"],
+    return os.environ.get("CONCLAVE_EARLIER") or built(COMMIT, "conclave")
+
+
+def built(commit, product):
+    """A release's `conclave`, or `interop-holder` compiled against that release. It is built once for each compiler."""
+    compiler = subprocess.run(["swift", "--version"], capture_output=True, check=True).stdout
+    inputs = hashlib.sha256(compiler + (b"" if product == "conclave" else HOLDER.read_bytes())).hexdigest()
+    program = Path(CACHE, f"release-{commit}-{inputs[:12]}", product)
+    program.parent.mkdir(parents=True, exist_ok=True)
+    with open(program.parent / "lock", "w") as lock:
+        # Two checks may need the same program at the same time.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not program.exists():
+            shutil.copy(build(commit, product), f"{program}.new")
+            os.replace(f"{program}.new", program)
+    return str(program)
+
+
+def build(commit, product):
+    known = shutil.which("git") and subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"],
                                                    capture_output=True, check=False).returncode == 0
     if not known:
-        raise Skipped(f"This clone lacks the commit {COMMIT}; name a tool of that release in CONCLAVE_EARLIER.")
-    sources = harness.temporary_folder()
-    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT], capture_output=True, check=True).stdout
+        raise Skipped(f"This clone lacks the commit {commit}; CONCLAVE_EARLIER can name a tool of {COMMIT}.")
+    sources = Path(harness.temporary_folder())
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
     subprocess.run(["tar", "-x", "-C", sources], input=archive, check=True)
+    shutil.copytree(HOLDER.parent, sources / "Sources" / "interop-holder")
+    with open(sources / "Package.swift", "a") as manifest:
+        manifest.write('\npackage.targets.append(.executableTarget(name: "interop-holder", dependencies: ["Recipes"]))\n')
     # Other checks may run meanwhile, and need the processor more.
-    build = harness.spawn(["nice", "swift", "build", "--product", "conclave", "-debug-info-format", "none"], cwd=sources,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    output = build.communicate(timeout=900)[0]
-    expect(build.returncode == 0, f"the tool of {COMMIT} does not build: {output[-2000:]}")
-    os.makedirs(FOLDER, exist_ok=True)
-    shutil.copy(os.path.join(sources, ".build", "debug", "conclave"), tool + ".new")
-    os.replace(tool + ".new", tool)
-    return tool
+    process = harness.spawn(["nice", "swift", "build", "--product", product, "-debug-info-format", "none",
+                             "--disable-index-store"], cwd=sources, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    output = process.communicate(timeout=900)[0]
+    expect(process.returncode == 0, f"{product} of {commit} does not build: {output[-2000:]}")
+    return sources / ".build" / "debug" / product
 
 
 class Tool:

@@ -350,7 +350,7 @@ class Apache(Server):
         return self.release.server
 
     def command(self, configuration):
-        return (["java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=4", "-Dzookeeper.jmx.log4j.disable=true",
+        return (["java", "-Xmx2g", "-XX:+UseSerialGC", f"-XX:TieredStopAtLevel={jit_level}", "-Dzookeeper.jmx.log4j.disable=true",
                  "-Dorg.slf4j.simpleLogger.defaultLogLevel=" + os.environ.get("INTEROP_APACHE_LOG", "error"),
                  "-Dorg.slf4j.simpleLogger.log.org.apache.zookeeper.server.persistence.FileTxnLog=warn"]
                 + [f"-D{key}={value}" for key, value in self.properties.items()]
@@ -411,6 +411,8 @@ _compiled = {}
 proving = False
 #: Whether the checks take their time: `run --long`.
 thorough = False
+#: The highest tier of the Java compiler in Apache's servers.
+jit_level = 4
 
 
 def Ours(*arguments, **options):

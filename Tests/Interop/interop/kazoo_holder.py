@@ -1,7 +1,8 @@
 """Takes and gives up kazoo's locks as told on standard input: the counterpart of java/Holder.java, the same orders.
 
 Kinds: `lock` (kazoo's own node names, with ours as further patterns), `curator` (Curator's node names), `read` and
-`write` (kazoo's own names with Curator's as further patterns).
+`write` (kazoo's own names with Curator's as further patterns). `election` is kazoo's Election beside our lock, and the
+kinds that end in `beside-election` know the names of our candidates.
 """
 
 import sys
@@ -16,7 +17,32 @@ class CuratorNamed(Lock):
     _EXCLUDE_NAMES = ["-lock-"]
 
 
+class Elected:
+    """kazoo's Election with the calls of a lock."""
+
+    def __init__(self, client, path, pattern):
+        self.election = client.Election(path)
+        self.election.lock = Lock(client, path, extra_lock_patterns=[pattern])
+        self.leads, self.may_end = threading.Event(), threading.Event()
+        self.thread = threading.Thread(target=self.election.run, args=(self.lead,), daemon=True)
+
+    def lead(self):
+        self.leads.set()
+        self.may_end.wait()
+
+    def acquire(self):
+        self.thread.start()
+        self.leads.wait()
+
+    def release(self):
+        self.may_end.set()
+        self.thread.join()
+
+
 KINDS = {
+    "election": lambda client, path: Elected(client, path, "-lock-"),
+    "election-beside-election": lambda client, path: Elected(client, path, "-latch-"),
+    "lock-beside-election": lambda client, path: Lock(client, path, extra_lock_patterns=["-latch-"]),
     "lock": lambda client, path: Lock(client, path, extra_lock_patterns=["-lock-"]),
     "curator": CuratorNamed,
     "read": lambda client, path: ReadLock(client, path, extra_lock_patterns=["-__WRIT__"]),

@@ -6,13 +6,17 @@ import subprocess
 from .harness import *
 
 FILTERS = ("ConclaveClientTests", "RecipesTests")
+#: These tests ask for a persistent watch themselves, or count the requests that one saves.
+NEED_PERSISTENT_WATCHES = ("ConclaveClientTests",)
 # It takes ten, and a build if there is none.
 LIMIT_SECONDS = 400
 
 
-def check():
-    with Apache(settings={"tickTime": "500", "maxSessionTimeout": "60000", "extendedTypesEnabled": "true"}) as server:
+def check(watch_manager="WatchManager", skipped=()):
+    with Apache(settings={"tickTime": "500", "maxSessionTimeout": "60000", "extendedTypesEnabled": "true"},
+                properties={"zookeeper.watchManagerName": f"org.apache.zookeeper.server.watch.{watch_manager}"}) as server:
         command = ["swift", "test"] + [part for name in FILTERS for part in ("--filter", name)]
+        command += [part for name in skipped for part in ("--skip", name)]
         command += os.environ.get("INTEROP_SWIFT_OPTIONS", "").split()
         environment = {**os.environ, "CONCLAVE_TEST_SERVERS": server.hosts}
         output = os.path.join(server.folder, "tests.out")
@@ -35,4 +39,6 @@ def check():
         return f"{found.group(1)} tests, {server.zxid()} transactions at Apache's server"
 
 
-CHECKS = [("client", "our client's and recipes' tests pass against Apache's server", check)]
+CHECKS = [("client", "our client's and recipes' tests pass against Apache's server", check),
+          ("client-optimized", "our recipes' tests pass against Apache's WatchManagerOptimized",
+           lambda: check("WatchManagerOptimized", NEED_PERSISTENT_WATCHES))]

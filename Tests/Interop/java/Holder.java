@@ -4,12 +4,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
+import org.apache.curator.framework.recipes.leader.LeaderSelector;
+import org.apache.curator.framework.recipes.leader.LeaderSelectorListenerAdapter;
 import org.apache.curator.framework.recipes.locks.InterProcessLock;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
@@ -24,7 +27,7 @@ import org.apache.curator.retry.RetryOneTime;
  *
  * <pre>
  * open NAME KIND PATH     a participant with a session of its own; KIND: mutex, revocable, read, write, latch,
- *                         semaphore:LIMIT, or semaphore@NODE with the limit in a SharedCount
+ *                         selector, semaphore:LIMIT, or semaphore@NODE with the limit in a SharedCount
  * acquire NAME            answers "held NAME" once it holds
  * release NAME            answers "released NAME"
  * limit NAME NUMBER       changes the SharedCount; answers "limited NAME"
@@ -40,6 +43,8 @@ public final class Holder {
         final String name;
         InterProcessLock lock;
         LeaderLatch latch;
+        LeaderSelector selector;
+        final CountDownLatch mayResign = new CountDownLatch(1);
         InterProcessSemaphoreV2 semaphore;
         SharedCount count;
         Lease lease;
@@ -54,6 +59,12 @@ public final class Holder {
                 case "read" -> lock = new InterProcessReadWriteLock(client, path).readLock();
                 case "write" -> lock = new InterProcessReadWriteLock(client, path).writeLock();
                 case "latch" -> latch = new LeaderLatch(client, path, name);
+                case "selector" -> selector = new LeaderSelector(client, path, new LeaderSelectorListenerAdapter() {
+                    @Override public void takeLeadership(CuratorFramework unused) throws Exception {
+                        say("held " + name);
+                        mayResign.await();
+                    }
+                });
                 case "revocable" -> {
                     InterProcessMutex mutex = new InterProcessMutex(client, path);
                     mutex.makeRevocable(asked -> say("revoked " + name));
@@ -86,6 +97,10 @@ public final class Holder {
         }
 
         void acquire() throws Exception {
+            if (selector != null) {
+                selector.start();
+                return;
+            }
             if (semaphore != null) {
                 lease = semaphore.acquire();
                 say("held " + name);
@@ -106,6 +121,8 @@ public final class Holder {
         void release() throws Exception {
             if (semaphore != null) {
                 semaphore.returnLease(lease);
+            } else if (selector != null) {
+                mayResign.countDown();
             } else if (latch == null) {
                 lock.release();
             } else {

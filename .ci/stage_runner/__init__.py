@@ -1,0 +1,1 @@
+"""Runs named stages, remembers which have passed, and reports the results. `.ci/stages.py` defines the stages."""

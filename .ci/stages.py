@@ -1,0 +1,144 @@
+"""The stages of `.ci/run`, in the order in which they run: cheap ones first, and each after the builds that it needs.
+
+A check belongs to `deep` if it is slow, draws fresh seeds or compares times. In a command, $SEED is the fresh seed.
+"""
+import os
+import sys
+from pathlib import Path
+
+from stage_runner.command_line import main
+from stage_runner.stage import Stage
+
+ROOT = Path(__file__).resolve().parent.parent
+
+# Add each new script to one of these three lists.
+TYPED_PYTHON = (".ci/{api,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
+                "Benchmarks/{dead-holder,recipe_tools,stability,stability_cases,stopped-leader}")
+TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alerts,authority,console_*,cron*,earlier,elections,"
+               "fencing,identities,kube_*,metric_*,ports,recipe_*,referee*,rolling,rotation,secure_ensemble,"
+               "service,statefulset,streams*}.py")
+SHELL = ".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run"
+
+#: One build makes all of these, which keeps the processors busier than a build for each.
+RELEASE_PROGRAMS = "conclave,simulate,MicroBenchmarks,lock-holder,first-service,interop-holder"
+SIMULATE = ".build/release/simulate"
+#: The options of each sweep, and its number of seeds for each profile of faults.
+SWEEPS = {
+    "--specification --profile faults": 100,
+    "--resize --damage": 250,
+    "--operator": 1000,
+    "--servers 1 --profile faults": 50,
+    "--limits --profile faults": 50,
+    "--moves": 10,
+    "--profile physics": 1000,
+    "--recipes --profile faults": 100,
+    "--recipes subtreeMirror --profile faults": 20,
+    "--services": 125,
+    "--refusals --profile faults": 50,
+}
+#: The gate runs the first of so many parts of each sweep's seeds, and `deep` runs the others.
+SWEEP_PARTS = 5
+# `sync` writes out what the builds have left in the page cache, because the servers' own syncs would wait behind it.
+INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
+
+
+def nested_package_tests(path: str) -> str:
+    """Tests a package in this package's build folder, where the modules that it needs are already compiled.
+
+    SwiftPM would take the other package's build plan for its own, so none may be left, before or after.
+    """
+    return (f"trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; "
+            f"swift test --package-path {path} --scratch-path .build")
+
+
+STAGES = [
+    Stage("scripts", "quick", "the linters of Python, shell and the console, and the tests of this runner", [
+        f".ci/linter ruff check --no-cache {TYPED_PYTHON} {TEST_PYTHON}",
+        f".ci/linter mypy --strict --cache-dir .build/mypy --scripts-are-modules {TYPED_PYTHON}",
+        f".ci/linter shellcheck {SHELL}",
+        "cd Sources/CConclaveConsole/Page; ../../../.ci/linter biome lint --error-on-warnings",
+        "python3 -B .ci/test_stage_runner.py",
+    ]),
+    Stage("pages", "quick", "the links, tables, questions, messages and figures of the documents", [
+        ".ci/manual links tables questions messages figures selftest",
+    ]),
+    Stage("format", "quick", "the formatting of all Swift files", [
+        "swift format lint -s -r -p --configuration .swift-format Sources Recipes Benchmarks Tests Package.swift",
+    ]),
+    Stage("build", "quick", "the debug build with all tests; warnings and undeclared imports are errors", [
+        "swift build --build-tests --explicit-target-dependency-import-check error",
+    ]),
+    Stage("demo", "quick", "the README's demo", ["swift run --skip-build conclave demo"], needs=["build"]),
+    Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
+        "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples docc tool",
+    ], needs=["build"]),
+    Stage("api", "quick", "the public API is compatible with every release", [".ci/api"], needs=["build"]),
+    Stage("tests", "quick", "all Swift tests, as the README runs them", [
+        ("timeout --kill-after=10 1200 swift test --event-stream-output-path .build/tests.jsonl || "
+         "{ .ci/unfinished .build/tests.jsonl | tail -n 30; false; }"),
+    ], needs=["build"]),
+
+    Stage("release", "gate", "the optimised build of the tool, the simulator and the benchmarks that stages run", [
+        f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} swift build -c release -debug-info-format none",
+    ]),
+    Stage("micro", "gate", "instructions and allocations stay within their limits", [
+        ".build/release/MicroBenchmarks check",
+    ], needs=["release"]),
+    Stage("simulations", "gate", "simulated clusters keep every promise, on fixed seeds", [
+        *(f"{SIMULATE} {options} --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
+        # In this run, attempts at a double barrier time out at a slow server.
+        f"{SIMULATE} --replay 994 --profile none --recipes all --services --lines 1",
+    ], needs=["release"]),
+    Stage("planted", "gate", "the simulator finds every planted bug", [
+        f"{SIMULATE} --planted",
+        f"{SIMULATE} --recipes --planted",
+        f"{SIMULATE} --services --planted --seeds 125",
+        f"{SIMULATE} --operator --planted --seeds 1000",
+    ], needs=["release"]),
+    Stage("interop", "gate", "real processes beside Apache ZooKeeper, Curator and kazoo", [
+        f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
+    ], needs=["build", "release"], limit_minutes=45),
+    Stage("integrations", "gate", "a service that uses swift-log, swift-service-lifecycle and other packages", [
+        nested_package_tests("Tests/Integrations"),
+    ], needs=["build"]),
+
+    Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
+        "sync; Benchmarks/stopped-leader",
+    ], needs=["release"]),
+    Stage("dead-holder", "deep", "the lock of a killed holder is free at once, and that of a stopped holder is not", [
+        "Benchmarks/dead-holder",
+    ], needs=["release"]),
+    Stage("leadership", "deep", "a faulty leader is replaced, and short stalls cause no election", [
+        "Benchmarks/leadership hangs -n 3",
+        "Benchmarks/leadership steady -s 60",
+    ], needs=["release"]),
+    Stage("fresh-seeds", "deep", "simulations and generated inputs on seeds that no earlier run has tried", [
+        *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
+        f"{INTEROP} INTEROP_SEEDS=$SEED Tests/Interop/run --jobs 3 frames",
+    ], needs=["release"]),
+    Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
+        # Under the sanitizer, Swift's backtracer hangs after a crash.
+        ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
+         "swift test --package-path Tests/Scopes --scratch-path .build/scopes --sanitize=thread"),
+    ]),
+    Stage("platforms", "deep", "type-checks for macOS, musl and arm64, and a build as a dependency", [".ci/platforms"]),
+    Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
+        "Benchmarks/stability phases -n 2 -j 4",
+        "Benchmarks/stability links -s 60",
+        "Benchmarks/stability clients -s 60",
+        "Benchmarks/stability cpu-limit -s 60",
+    ], needs=["release"]),
+    Stage("more-seeds", "deep", "simulations on the fixed seeds that follow those of the gate", [
+        f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"
+        for options, seeds in SWEEPS.items()
+    ], needs=["release"]),
+    Stage("interop-slow", "deep", "the checks with real processes that take longest or compare times", [
+        f"{INTEROP} Tests/Interop/run --jobs 2 --part slow",
+    ], needs=["build", "release"], limit_minutes=45),
+]
+
+if __name__ == "__main__":
+    os.environ["CONCLAVE_WARNINGS_AS_ERRORS"] = "1"
+    # With this variable, `swift test` would silently run only a part of the tests.
+    os.environ.pop("CONCLAVE_BUILD_ONLY", None)
+    sys.exit(main(STAGES, ROOT))

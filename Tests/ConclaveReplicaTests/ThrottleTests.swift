@@ -99,6 +99,23 @@ struct ThrottleTests {
         #expect(try harness.perform(.exists(path: "/a", watch: false), on: reader).header.error == .ok)
     }
 
+    @Test("Credentials are accepted however long the throttle has held them")
+    func lateCredentials() throws {
+        var harness = Self.harness {
+            $0.backPressure.requestsInProgress = 1
+            $0.backPressure.longestWaitMilliseconds = 50
+        }
+        let (writer, _) = try harness.connect()
+        let (newcomer, _) = try harness.connect()
+        harness.send(Self.node, on: writer)
+        harness.send(.auth(scheme: "digest", credential: Array("a:b".utf8)), on: newcomer, xid: ReservedXid.auth)
+        #expect(harness.paused.contains(newcomer))
+        harness.advance(milliseconds: 60)
+        harness.sync()
+        guard case .reply(let reply)? = try harness.next(newcomer, for: .auth) else { throw Self.missing }
+        #expect(reply.header.error == .ok)
+    }
+
     @Test("A connection ends whose request has waited longer than its session may be silent, if that is asked for")
     func stale() throws {
         var harness = Self.harness {

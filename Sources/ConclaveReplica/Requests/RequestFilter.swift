@@ -60,8 +60,13 @@ struct RequestFilter: Sendable {
             return true
         }
         guard longestWaitMilliseconds > 0, waited > longestWaitMilliseconds else { return false }
-        connections.refuse(request, .throttled)
-        return true
+        switch request.operation {
+        // Clients take a refused login for bad credentials, and Java's client would silently lose its watches.
+        case .auth, .sasl, .setWatches, .setWatches2: return false
+        default:
+            connections.refuse(request, .throttled)
+            return true
+        }
     }
 
     /// Refuses it alone, with both numbers.

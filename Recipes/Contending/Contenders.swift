@@ -86,7 +86,7 @@ public struct Contenders: Sendable {
     /// stall a `LeaderLatch` of Curator's behind it.
     ///
     /// - Returns: `false` if its node has gone, or was left alone.
-    /// - Cost: one request.
+    /// - Cost: one request; three for a candidate of an election.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
         try await Revocation.request(contender.path, with: sessions.session)

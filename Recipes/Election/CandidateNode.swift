@@ -7,6 +7,10 @@ import RecipeLayouts
 /// Curator's `LeaderLatch` watches its predecessor once, and looks again only if the event is a deletion
 /// (`LeaderLatch.checkLeadership`). A write to the predecessor uses up that watch. The latch then never leads, and
 /// it blocks all candidates behind it. So a node is written only while its successor is certainly no latch.
+///
+/// A latch also does not notice that its own node was deleted, and goes on watching. Before a hand-over deletes a node
+/// that may be a latch's, it therefore raises the ACL version of the predecessor, and such a node is never written.
+/// That flag fires no watch, and it lasts exactly as long as the watched node.
 package struct CandidateNode: Sendable {
     let parent: String
     let name: ContenderName
@@ -57,6 +61,8 @@ package struct CandidateNode: Sendable {
             // This node has gone with its parent, which the write itself will report.
             return []
         }
+        // The flag is read after the listing, because it is set before the latch's node is deleted.
+        guard try await client.exists(path)?.aversion ?? 0 == 0 else { return nil }
         if let successor = children.names.compactMap(ContenderName.init).filter({ $0.isCandidate && name < $0 }).min() {
             return ContenderMarks.hasMarkedID(successor.text.utf8) ? [.check(sibling(successor.text))] : nil
         }
@@ -77,20 +83,53 @@ package struct CandidateNode: Sendable {
     func requeue(
         under leader: String, by deadline: Instant, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> CandidateNode? {
-        do {
-            try await attempt.client.transaction([.check(leader), .delete(path)])
-        } catch let error where error.code == .noNode {
-            guard error.path == path else { throw ZooKeeperError(.holdLost, path: leader) }
-            return nil
-        }
-        let stablePrefix = name.text.prefix("_c_00000000-0000-0000".count)
+        guard try await delete(under: leader, attempt.client) else { return nil }
         repeat {
-            let names = try await attempt.watchChildren(of: parent).names
-            if let rejoined = names.first(where: { $0.hasPrefix(stablePrefix) && HandOver.id(of: $0) != nil }) {
-                return CandidateNode(at: sibling(rejoined))
-            }
+            if let node = rejoined(among: try await attempt.watchChildren(of: parent).names) { return node }
         } while try await attempt.wait(upTo: deadline.duration(since: attempt.client.runtime.now)) != nil
         return nil
+    }
+
+    /// The node with which the same candidate has rejoined the election after losing this node.
+    func rejoined(among names: [String]) -> CandidateNode? {
+        let stablePrefix = name.text.prefix("_c_00000000-0000-0000".count)
+        let found = names.first { $0.hasPrefix(stablePrefix) && HandOver.id(of: $0) != nil }
+        return found.flatMap { CandidateNode(at: sibling($0)) }
+    }
+
+    /// - Returns: whether this call has deleted the node.
+    private func delete(under leader: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
+        for _ in 0..<RecipeLimits.attempts.value {
+            do throws(ZooKeeperError) {
+                let conditions = try await flagPredecessor(client)
+                try await client.transaction([.check(leader)] + conditions + [.delete(path)])
+                return true
+            } catch let error where error.code == .noNode {
+                if error.path == leader { throw ZooKeeperError(.holdLost, path: leader) }
+                if error.path == path { return false }
+                // The predecessor has left, so a latch now watches another node.
+            }
+        }
+        return false
+    }
+
+    /// If this node may belong to a latch, flags the node that the latch watches.
+    ///
+    /// - Returns: operations that fail if the flagged node has gone.
+    private func flagPredecessor(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> [WriteOperation] {
+        guard !ContenderMarks.hasMarkedID(name.text.utf8) else { return [] }
+        let names = try await client.children(of: parent).names.compactMap(ContenderName.init)
+        guard let predecessor = names.filter({ $0.isCandidate && $0 < name }).max() else { return [] }
+        let watched = sibling(predecessor.text)
+        do throws(ZooKeeperError) {
+            let (acl, stat) = try await client.acl(of: watched)
+            if stat.aversion == 0 { try await client.setACL(of: watched, to: acl, version: 0) }
+        } catch let error where error.code == .badVersion {
+            // Another client has raised the version, which sets the flag just as well.
+        } catch let error where [.noAuth, .invalidACL].contains(error.code) {
+            warn("could not flag \(watched) (\(error)); restart a LeaderLatch that waited behind it", through: client)
+        }
+        return [.check(watched)]
     }
 
     /// Tells the client's instruments what a possible latch has prevented or may have suffered.

@@ -27,6 +27,13 @@ extension LeadershipTerm {
                 }
                 let deadline = client.runtime.now.advanced(by: patience)
                 var outcome = try await self.make(offer, to: candidate)
+                // An earlier hand-over may have moved the candidate since the caller listed it.
+                if outcome == .candidateIsGone,
+                    let moved = candidate.rejoined(among: try await client.children(of: hold.parent).names)
+                {
+                    (candidate, offer) = (moved, self.offerPath(to: moved))
+                    outcome = try await self.make(offer, to: candidate)
+                }
                 for _ in 0..<Self.requeueLimit where outcome == .latchMayWatch {
                     guard let moved = try await candidate.requeue(under: hold.path, by: deadline, attempt) else {
                         candidate.warn(
@@ -37,13 +44,14 @@ extension LeadershipTerm {
                     outcome = try await self.make(offer, to: candidate)
                 }
                 guard outcome == .made else { return false }
+                let remaining = candidate.path == path ? patience : deadline.duration(since: client.runtime.now)
                 repeat {
                     // It goes with the takeover. The own node also goes when the leader gives up meanwhile, which leaves the
                     // offer.
                     guard try await attempt.watchExists(offer) != nil else {
                         return try await client.exists(hold.path) == nil
                     }
-                } while try await attempt.wait(upTo: patience) != nil
+                } while try await attempt.wait(upTo: remaining) != nil
             } catch {
                 guard error.code.isWorthReconnecting else {
                     attempt.remove(offer)

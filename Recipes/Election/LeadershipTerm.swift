@@ -49,7 +49,7 @@ public final class LeadershipTerm: Sendable {
     /// Replaces what others see in ``MasterElection/leader()``; takes effect only while this is the leader.
     ///
     /// - Parameter identity: the text; other clients of the election read it as the candidate's identity.
-    /// - Cost: two requests.
+    /// - Cost: three requests.
     public func announce(_ identity: String) async throws(ZooKeeperError) {
         try await Announcement(hold: hold, identity: Array(identity.utf8), acl: acl).publish()
     }
@@ -74,7 +74,7 @@ public final class LeadershipTerm: Sendable {
     ///   has gone or has not answered in time.
     /// - Throws: `badArguments` for a candidate of another election or of another library's making; `holdLost` if the
     ///   term had ended; `cancelled`, after which it may still take over.
-    /// - Cost: 7 requests here, 4 for the candidate; until those who wait now have gone, 2 more for each new term.
+    /// - Cost: 8 requests here, 4 for the candidate; until those who wait now have gone, 2 more for each new term.
     public func handOver(
         to candidate: Contender, within timeout: Duration = .seconds(5)
     ) async throws(ZooKeeperError) -> Bool {

@@ -66,7 +66,7 @@ struct LeaderLatchTests {
         try await Live.run { live in
             let term = try await MasterElection(live.connect(), at: live.path).campaign()
             let watch = Shared<Watch?>(nil)
-            let afterListing = StepTrigger(at: 2) {
+            let afterListing = StepTrigger(at: 3) {
                 // If the latch cannot join, the expectation below fails.
                 let latch = try? await Self.joinAsLatch(live, behind: term.path)
                 watch.change { $0 = latch?.watch }
@@ -105,6 +105,37 @@ struct LeaderLatchTests {
             #expect(isTaken != isCandidateLatch && term.isLeading == isCandidateLatch)
             #expect(try await latch.watch.fired().kind == .deleted)
             if let chosen { #expect(try await chosen.value.token > term.token) }
+        }
+    }
+
+    @Test("A latch that has lost its node in a hand-over still looks again after an announcement")
+    func latchWithoutNode() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let first = try await Self.joinAsLatch(live, behind: term.path)
+            let second = try await Self.joinAsLatch(live, behind: first.path)
+            #expect(try await !term.handOver(to: election.candidates()[1], within: .milliseconds(50)))
+            try await client.delete(second.path)
+            try await term.announce("new")
+            #expect(try await first.watch.fired().kind == .deleted)
+        }
+    }
+
+    @Test("A hand-over finds a candidate that has moved since it was listed")
+    func movedCandidate() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let chosen = try await LiveHandOverTests.candidate(live, "chosen")
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            let listed = try await election.candidates()[1]
+            try await client.delete(listed.path)
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            #expect(try await term.handOver(to: listed, within: .seconds(60)))
+            #expect(try await chosen.value.token > term.token)
         }
     }
 

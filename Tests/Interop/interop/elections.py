@@ -115,6 +115,14 @@ def calls(recipe, library, order):
         for position in (1, 2):
             result = "true" if order[position] == "C" else {"curator": "false", "kazoo": "badArguments"}[library]
             yield f"handOver to {position}", lambda queue, position=position: queue.hand_over(position), result
+        if order == "COO":
+            yield "handOver, and announce when the last has left", announce_after_hand_over, "true"
+
+
+def announce_after_hand_over(queue):
+    queue.hand_over(1)
+    queue.leave(2)
+    return queue.contenders[0].ask("announce", "news")
 
 
 def revoke_with_tool(queue):

@@ -12,7 +12,7 @@ extension ZooKeeperClient {
     /// cancel the take and close the client at the same moment.
     fileprivate func reserveRepair(ofQueueAt path: String) throws(ZooKeeperError) -> PendingRepairs.Repair {
         let (repair, isTooLate) = repairs.begin(
-            "put back what an interrupted take may have removed", at: path)
+            "put back the items of an interrupted take", at: path)
         guard isTooLate else { return repair }
         repairs.end(repair)
         throw .closing(at: path)

@@ -27,7 +27,7 @@ package struct Cleaner: Sendable {
 
     /// Starts work on persistent nodes. Closing the client waits for it, and the instruments hear of a failure.
     ///
-    /// - Parameter action: completes the sentence "could not …" in that report.
+    /// - Parameter action: completes the sentence "may have failed to …" in that report.
     /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
     @discardableResult
     package func repair(_ action: String, at path: String, _ work: @escaping Work) -> Task<Void, Never> {
@@ -97,8 +97,9 @@ package struct Cleaner: Sendable {
     }
 
     private func report(_ repair: PendingRepairs.Repair, because reason: String) {
-        client.tell(
-            RecipeEvent(.failed, of: Self.recipeName, at: repair.path, reason: "could not \(repair.action): \(reason)"))
+        // A request of the repair may have been carried out although its answer has not come.
+        let text = "may have failed to \(repair.action): \(reason)"
+        client.tell(RecipeEvent(.failed, of: Self.recipeName, at: repair.path, reason: text))
     }
 }
 

@@ -307,15 +307,15 @@ let package = Package(
 
 // SwiftPM builds every test target before it runs one. `.ci/test` and `.ci/run` therefore name the targets that they
 // need in this variable, separated by commas, and the package shrinks to those targets and their dependencies.
-if let names = Context.environment["CONCLAVE_BUILD_ONLY"] {
+if let names = Context.environment["CONCLAVE_BUILD_ONLY"], !names.isEmpty {
     var needed: Set<String> = []
     var unvisited = names.split(separator: ",").map(String.init)
     while let name = unvisited.popLast() {
         guard needed.insert(name).inserted else { continue }
-        for case .byNameItem(let dependency, _) in package.targets.first(where: { $0.name == name })?.dependencies ?? []
-        {
-            unvisited.append(dependency)
+        guard let target = package.targets.first(where: { $0.name == name }) else {
+            preconditionFailure("CONCLAVE_BUILD_ONLY names \(name), which is no target")
         }
+        for case .byNameItem(let dependency, _) in target.dependencies { unvisited.append(dependency) }
     }
     package.targets.removeAll { !needed.contains($0.name) }
     package.products.removeAll { !needed.contains($0.name) }

@@ -1,6 +1,6 @@
 """The stages of `.ci/run`, in the order in which they run: cheap ones first, and each after the builds that it needs.
 
-A check belongs to `deep` if it is slow, draws fresh seeds or compares times. In a command, $SEED is the fresh seed.
+A check belongs to `deep` if it is slow or draws fresh seeds. In a command, $SEED is the fresh seed.
 """
 import os
 import sys
@@ -36,7 +36,7 @@ SWEEPS = {
     "--services": 125,
     "--refusals --profile faults": 50,
 }
-#: The gate runs the first of so many parts of each sweep's seeds, and `deep` runs the others.
+#: Each sweep's seeds are divided into this many parts. The gate runs the first part, and `deep` runs the others.
 SWEEP_PARTS = 5
 # `sync` writes out what the builds have left in the page cache, because the servers' own syncs would wait behind it.
 INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
@@ -75,7 +75,7 @@ STAGES = [
     Stage("api", "quick", "the public API is compatible with every release", [".ci/api"], needs=["build"]),
     Stage("tests", "quick", "all Swift tests, as the README runs them", [
         ("timeout --kill-after=10 1200 swift test --event-stream-output-path .build/tests.jsonl || "
-         "{ .ci/unfinished .build/tests.jsonl | tail -n 30; false; }"),
+         "{ status=$?; .ci/unfinished .build/tests.jsonl | tail -n 30; exit $status; }"),
     ], needs=["build"]),
 
     Stage("release", "gate", "the optimised build of the tool, the simulator and the benchmarks that stages run", [
@@ -86,6 +86,7 @@ STAGES = [
     ], needs=["release"]),
     Stage("simulations", "gate", "simulated clusters keep every promise, on fixed seeds", [
         *(f"{SIMULATE} {options} --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
+        f"{SIMULATE} --recipes lock,group,services --profile absences --seeds 16",
         # In this run, attempts at a double barrier time out at a slow server.
         f"{SIMULATE} --replay 994 --profile none --recipes all --services --lines 1",
     ], needs=["release"]),
@@ -100,7 +101,7 @@ STAGES = [
     ], needs=["build", "release"], limit_minutes=45),
     Stage("integrations", "gate", "a service that uses swift-log, swift-service-lifecycle and other packages", [
         nested_package_tests("Tests/Integrations"),
-    ], needs=["build"]),
+    ], needs=["build"], limit_minutes=10),
 
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
         "sync; Benchmarks/stopped-leader",
@@ -114,13 +115,13 @@ STAGES = [
     ], needs=["release"]),
     Stage("fresh-seeds", "deep", "simulations and generated inputs on seeds that no earlier run has tried", [
         *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
-        f"{INTEROP} INTEROP_SEEDS=$SEED Tests/Interop/run --jobs 3 frames",
+        f"{INTEROP} INTEROP_SEEDS=$SEED INTEROP_SEED=$SEED Tests/Interop/run --jobs 3 frames cron referee",
     ], needs=["release"]),
     Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
         # Under the sanitizer, Swift's backtracer hangs after a crash.
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
          "swift test --package-path Tests/Scopes --scratch-path .build/scopes --sanitize=thread"),
-    ]),
+    ], limit_minutes=15),
     Stage("platforms", "deep", "type-checks for macOS, musl and arm64, and a build as a dependency", [".ci/platforms"]),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
         "Benchmarks/stability phases -n 2 -j 4",
@@ -132,7 +133,7 @@ STAGES = [
         f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"
         for options, seeds in SWEEPS.items()
     ], needs=["release"]),
-    Stage("interop-slow", "deep", "the checks with real processes that take longest or compare times", [
+    Stage("interop-slow", "deep", "the checks with real processes that take longest, and those beside earlier releases", [
         f"{INTEROP} Tests/Interop/run --jobs 2 --part slow",
     ], needs=["build", "release"], limit_minutes=45),
 ]

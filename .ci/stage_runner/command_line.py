@@ -10,6 +10,7 @@ A stage that has already passed on the same files is skipped, so an interrupted 
 import argparse
 import fcntl
 import random
+import shutil
 import signal
 import sys
 from collections.abc import Sequence
@@ -44,6 +45,9 @@ def main(stages: Sequence[Stage], root: Path) -> int:
         for stage in select(stages, options.names or list(GROUPS)):
             print(f"{stage.name:14} {stage.depth:6} {stage.summary}")
         return 0
+    if missing := [program for program in ("git", "ps", "swift") if not shutil.which(program)]:
+        print(f".ci/run: these programs are not in PATH: {', '.join(missing)}", file=sys.stderr)
+        return 2
     folder = root / ".build" / "stages"
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "lock", "w") as lock:
@@ -59,7 +63,7 @@ def run(stages: Sequence[Stage], root: Path, passes: Passes, options: argparse.N
     if options.again:
         for stage in stages:
             passes.forget(stage)
-    for kind in (signal.SIGTERM, signal.SIGHUP):
+    for kind in (signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT):
         # A signal that nohup has made this process ignore stays ignored.
         if signal.getsignal(kind) is not signal.SIG_IGN:
             signal.signal(kind, signal.default_int_handler)

@@ -3,7 +3,6 @@
 import argparse
 import importlib
 import os
-import signal
 import subprocess
 import sys
 import textwrap
@@ -25,13 +24,15 @@ MODULES = ("earlier", "rolling", "zkcli", "kill", "peers", "partition", "kazoo_c
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million")
+#: These may have to build an earlier release, which would disturb other checks.
+ALONE += ("earlier", "elections-releases")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
         "migration-restart")
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
-SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "elections-releases", "client-optimized")
+SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized")
 
 
 class Check(typing.NamedTuple):
@@ -77,6 +78,8 @@ def main():
     options = parser.parse_args()
     harness.thorough = options.long
     checks = all_checks()
+    if options.part:
+        checks = [check for check in checks if check.name.startswith(SLOW) == (options.part == "slow")]
     if options.list:
         for check in checks:
             print(f"{check.name:24} {check.text}{' (--long)' if check.is_long else ''}")
@@ -90,17 +93,10 @@ def main():
                   if any(check.name == wanted or check.name.startswith(wanted + "-") for wanted in options.checks)]
     elif not options.long and not options.only:
         checks = [check for check in checks if not check.is_long]
-    if options.part:
-        checks = [check for check in checks if check.name.startswith(SLOW) == (options.part == "slow")]
     if options.only:
         # A check that runs beside others measures no time, and ends before the optimising compiler has paid off.
         harness.jit_level = 1
     harness.proving = options.prove
-
-    def interrupted(number, _):
-        raise KeyboardInterrupt(f"signal {number}")
-    signal.signal(signal.SIGTERM, interrupted)
-    signal.signal(signal.SIGHUP, interrupted)
     if options.only:
         checks = [check for check in checks if check.name == options.only]
     missing = None

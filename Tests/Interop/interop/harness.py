@@ -105,6 +105,18 @@ def end_process(process, kind=signal.SIGKILL, seconds=20):
     return process.returncode
 
 
+def _interrupted(number, _):
+    # A second signal must not break off the clean-up.
+    for kind in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(kind, lambda *_: None)
+    raise KeyboardInterrupt(f"signal {number}")
+
+
+# Without a handler these signals would skip clean_up, and the servers would go on running.
+signal.signal(signal.SIGTERM, _interrupted)
+signal.signal(signal.SIGHUP, _interrupted)
+
+
 @atexit.register
 def clean_up():
     with _lock:

@@ -52,7 +52,9 @@ struct CloseRepairTests {
     func unfinished() async throws {
         try await Live.run { live in
             let (relay, recorder) = (try LostConnectionTests.relay(), ClientRecorder())
-            let client = try await live.connect(to: relay.connectString, options: recorder.options)
+            var options = recorder.options
+            options.sessionTimeout = .seconds(6)
+            let client = try await live.connect(to: relay.connectString, options: options)
             let (take, _) = try await Self.takeUnanswered(live, client, relay)
             relay.stop()
             take.cancel()

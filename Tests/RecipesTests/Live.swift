@@ -25,7 +25,11 @@ final class Live: Sendable {
         let live = Live()
         let result = await Result { try await body(live) }
         let clients = live.clients.withLock { $0 }
-        for client in clients { await client.close() }
+        for client in clients {
+            // A client that the test has cut off would wait a whole session timeout for its repairs.
+            if client.lacksConnection { await client.driver.close() }
+            await client.close()
+        }
         if let cleaner = try? await ZooKeeperClient.connect(to: LiveServer.servers) {
             try? await cleaner.deleteSubtree(live.path)
             await cleaner.close()

@@ -7,7 +7,7 @@ import RecipeSimulation
 enum SimulateOption {
     static let seeds = OptionSpecification(
         "--seeds", value: "N", repeats: true,
-        help: "the number of seeds of every profile (100; with --planted at most 400)")
+        help: "the number of seeds of every profile (100, or 400 with --planted)")
     static let first = OptionSpecification("--first", value: "S", repeats: true, help: "the first seed (1)")
     static let profile = OptionSpecification(
         "--profile", value: "NAMES", repeats: true, help: "runs only these profiles of faults, separated by commas")

@@ -69,8 +69,9 @@ private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
     /// setpriority(2) of the calling thread, which on Linux has one of its own. On Darwin the quality of service does it.
     private static func giveWay() {
         #if os(Linux)
+        // Beside a busy process, a thread gets a quarter of a processor at this value, but only a seventieth at 19.
         // A refusal costs nothing but time.
-        _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 19)
+        _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 5)
         #endif
     }
 }

@@ -54,7 +54,7 @@ final class Line: Sendable {
             for session in sessions { session.link.map(session.system.disconnect) }
             done.signal()
         }
-        done.wait()
+        precondition(done.wait(timeout: .now() + 60) == .success, "the clients' loop does not run")
     }
 
     /// Lets connections come to be again, and skips the client's backoff.

@@ -8,13 +8,12 @@ struct CacheDriver: ~Copyable {
     enum Noticing: Sendable {
         /// One persistent watch, recursive unless only one node is kept.
         case persistent
-        /// A one-shot watch for each node; for servers older than 3.6, and for single nodes.
+        /// A one-shot watch for each node; for servers that refuse persistent watches, and for single nodes.
         case oneShot
     }
 
     private var client: ZooKeeperClient
     private let core: CacheCore
-    private let scope: CacheMachine.Scope
     private let limits: CacheLimits
     private var inbox: CacheInbox
     private var machine: CacheMachine
@@ -28,7 +27,6 @@ struct CacheDriver: ~Copyable {
     ) {
         self.client = client
         self.core = core
-        self.scope = scope
         self.limits = limits
         inbox = CacheInbox(limit: limits.nodes)
         self.noticing = noticing
@@ -112,7 +110,7 @@ struct CacheDriver: ~Copyable {
             // Servers refuse with different codes: Apache's `WatchManagerOptimized` answers `marshallingError`.
             perform(.disconnected)
             noticing = .oneShot
-            machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: true)
+            machine.isOneShot = true
             return
         }
         isWatching = true
@@ -179,31 +177,18 @@ struct CacheDriver: ~Copyable {
     private func read(
         _ looks: [CacheMachine.Look], _ group: inout DiscardingTaskGroup
     ) async throws(ZooKeeperError) -> [CacheMachine.Finding] {
-        let root = core.path
-        let reader = CacheReader(client: client, inbox: noticing == .oneShot ? inbox : nil, root: root)
-        let results = await withTaskGroup(
-            of: PlacedAnswer.self, returning: [Result<CacheReader.Answer, ZooKeeperError>?].self
-        ) { readers in
+        let reader = CacheReader(client: client, inbox: noticing == .oneShot ? inbox : nil, root: core.path)
+        let answers = await withTaskGroup(of: PlacedAnswer.self) { readers in
             for (place, look) in looks.enumerated() {
-                readers.addTask { PlacedAnswer(place: place, result: await reader.result(of: look)) }
+                readers.addTask { PlacedAnswer(place: place, answer: await reader.read(look)) }
             }
-            var results = [Result<CacheReader.Answer, ZooKeeperError>?](repeating: nil, count: looks.count)
-            for await answer in readers { results[answer.place] = answer.result }
-            return results
+            var answers = Array(repeating: CacheReader.Answer(finding: .missing), count: looks.count)
+            for await placed in readers { answers[placed.place] = placed.answer }
+            return answers
         }
-        var findings: [CacheMachine.Finding] = []
-        var failure: ZooKeeperError?
-        for result in results {
-            switch result {
-            case .success(let answer):
-                findings.append(answer.finding)
-                for (key, watch) in answer.armed { wait(for: watch, key, &group) }
-            case .failure(let error): failure = failure ?? error
-            case nil: preconditionFailure("a reader of \(root) has vanished")
-            }
-        }
-        if let failure { throw failure }
-        return findings
+        for (key, watch) in answers.flatMap(\.armed) { wait(for: watch, key, &group) }
+        if let failure = answers.compactMap(\.failure).first { throw failure }
+        return answers.map(\.finding)
     }
 
     /// Hands on what a one-shot watch sees. It stays armed over reconnections, and ends with the session.
@@ -234,15 +219,8 @@ extension SessionState {
     }
 }
 
-/// What a look has found. A tuple would do, but Swift 6.3 mistakes its parts in optimised code where the result has a typed error.
+/// The answer to the look at a place in a batch. Swift 6.3 has miscompiled a tuple here in optimised code.
 private struct PlacedAnswer: Sendable {
     let place: Int
-    let result: Result<CacheReader.Answer, ZooKeeperError>
-}
-
-extension CacheReader {
-    /// The same as ``read(_:)``, as a value.
-    fileprivate func result(of look: CacheMachine.Look) async -> Result<Answer, ZooKeeperError> {
-        do throws(ZooKeeperError) { return .success(try await read(look)) } catch { return .failure(error) }
-    }
+    let answer: CacheReader.Answer
 }

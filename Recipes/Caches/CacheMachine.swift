@@ -78,7 +78,7 @@ package struct CacheMachine: Sendable {
     private let scope: Scope
     private let limits: CacheLimits
     /// Whether each event of a watch uses it up, so that children are listed again with every look.
-    private let isOneShot: Bool
+    var isOneShot: Bool
     private var nodes: [NodeName: Known] = [:]
     private var nodeCount = 0
     private var byteCount = 0
@@ -112,6 +112,11 @@ package struct CacheMachine: Sendable {
             guard findings.count == underWay.count else { return [] }
             let looks = underWay
             underWay = []
+            // A missing node has no one-shot watch. It is forgotten first, so that it is read again if a listing of
+            // the same batch shows that it is back.
+            for (look, finding) in zip(looks, findings) where isOneShot && finding == .missing {
+                forget(look.path, into: &actions)
+            }
             for (look, finding) in zip(looks, findings) { take(finding, of: look, into: &actions) }
         case .disconnected:
             isArmed = false

@@ -7,6 +7,8 @@ struct CacheReader: Sendable {
     struct Answer: Sendable {
         var finding: CacheMachine.Finding
         var armed: [(key: CacheInbox.WatchKey, watch: Watch)] = []
+        /// Why the look was not completed. The watches that it has armed until then must still be waited for.
+        var failure: ZooKeeperError?
     }
 
     let client: ZooKeeperClient
@@ -14,7 +16,7 @@ struct CacheReader: Sendable {
     let inbox: CacheInbox?
     let root: String
 
-    func read(_ look: CacheMachine.Look) async throws(ZooKeeperError) -> Answer {
+    func read(_ look: CacheMachine.Look) async -> Answer {
         var answer = Answer(finding: .missing)
         do throws(ZooKeeperError) {
             while true {
@@ -35,6 +37,9 @@ struct CacheReader: Sendable {
         } catch let error where error.code == .noAuth && !look.path.isSameNode(as: root) {
             // What must not be read is not there for this client.
             answer.finding = .missing
+            return answer
+        } catch {
+            answer.failure = error
             return answer
         }
     }

@@ -167,6 +167,14 @@ struct CacheMachineTests {
             ])
     }
 
+    @Test("With one-shot watches, a child that is missing but listed in the same batch is read again")
+    func recreatedChild() {
+        var machine = Self.filled(isOneShot: true)
+        _ = machine.handle(.noticed(["/r", "/r/a"]))
+        let actions = machine.handle(.read([.found(Self.data("r", zxid: 1), children: ["a", "b"]), .missing]))
+        #expect(actions == [.removed(Self.cached("/r/a", "a", zxid: 2)), .read([Self.look("/r/a", true)])])
+    }
+
     @Test("At most the limits are kept, and at most a batch is read at once")
     func limits() {
         var machine = Self.machine(.children, limits: CacheLimits(nodes: 40, bytes: 1_000))

@@ -182,6 +182,26 @@ struct LiveCacheTests {
         }
     }
 
+    @Test("A cache keeps the one-shot watch on a node's data when the listing of that node fails")
+    func failedListing() async throws {
+        try await Live.run { live in
+            let (writer, refuser) = (try await live.connect(), Refuser(with: .throttled))
+            let relay = try LostConnectionTests.relay(refuser: refuser)
+            defer { relay.stop() }
+            let client = try await live.connect(to: relay.connectString)
+            try await writer.ensurePath(live.path)
+            refuser.refuse(at: 1)
+            let core = CacheCore(path: live.path, of: writer)
+            let task = CacheDriver.start(client, core, .subtree, CacheLimits(), noticing: .oneShot)
+            defer { task.cancel() }
+            try await until { refuser.refusals > 0 }
+            #expect(refuser.stop().kind == "list \(live.path)")
+            try await core.waitUntilFilled(timeout: .seconds(60))
+            try await writer.setData(at: live.path, to: [1])
+            try await until { core.node(at: live.path)?.bytes == [1] }
+        }
+    }
+
     @Test("Without persistent watches one-shot watches keep a subtree just as well")
     func oneShot() async throws {
         try await Live.run { live in

@@ -35,6 +35,8 @@ final class Refuser: Sendable {
     /// Refuses every request for a persistent watch.
     func refusePersistentWatches() { state.withLock { ($0.place, $0.kind) = (-1, "addWatch") } }
 
+    var refusals: Int { state.withLock { $0.refusals } }
+
     /// Lets everything through again.
     ///
     /// - Returns: how many requests were refused, and which; 0 if there were not so many.

@@ -6,7 +6,7 @@ import subprocess
 from .harness import *
 
 FILTERS = ("ConclaveClientTests", "RecipesTests")
-#: These tests ask for a persistent watch themselves, or count the requests that one saves.
+#: These tests ask for a persistent watch themselves.
 NEED_PERSISTENT_WATCHES = ("ConclaveClientTests",)
 # It takes ten, and a build if there is none.
 LIMIT_SECONDS = 400

@@ -26,7 +26,17 @@ struct LongQueueTests {
                 for _ in 0..<items { try await pass() }
                 bytes.append((relay.answerBytes - before) / items)
             }
-            #expect(bytes[1] <= 2 * bytes[0], "\(bytes)")
+            if try await Self.hasPersistentWatches(other, live.path) { #expect(bytes[1] <= 2 * bytes[0], "\(bytes)") }
+        }
+    }
+
+    /// Apache's `WatchManagerOptimized` has none. Long queues must work there too, but they cost more.
+    private static func hasPersistentWatches(_ client: ZooKeeperClient, _ path: String) async throws -> Bool {
+        do {
+            _ = try await client.watch(path + "-probe", recursive: true)
+            return true
+        } catch let error where error.code == .marshallingError {
+            return false
         }
     }
 
@@ -89,10 +99,11 @@ struct LongQueueTests {
             try await Self.fill(path, length, at: .atTheEnd, other)
             let putter = DistributedQueue<String>(client, at: path, limit: length)
             let taker = DistributedQueue<String>(other, at: path)
+            let isFollowed = try await Self.hasPersistentWatches(other, path) && length > 100
             return {
                 let log = StepLog()
                 async let put: Void = log.observe { try await putter.put("x") }
-                try await log.settle(at: 1, length > 100 ? "answer addWatch" : "answer getChildren", with: other)
+                try await log.settle(at: 1, isFollowed ? "answer addWatch" : "answer getChildren", with: other)
                 _ = try await taker.take()
                 try await put
             }

@@ -150,6 +150,13 @@ def check_metrics():
         return lint(exposed)
 
 
+def is_ready(server, tls):
+    try:
+        return fetch(server.admin, "/readyz", tls=tls)[0] == 200
+    except OSError:
+        return False
+
+
 def check_tls():
     keys, strangers, port = Keys(), Keys(), free_port()
     for trusted, status in ((keys, 200), (strangers, 401)):
@@ -157,7 +164,7 @@ def check_tls():
                     "admin.forceHttps": "true"}
         server = with_admin(Conclave(settings=settings))
         server.launch()
-        wait_until(lambda: "serving clients" in server.log_tail(), "the server starts")
+        wait_until(lambda: is_ready(server, ssl.create_default_context(cafile=trusted.trust)), "the server starts")
         nobody = ssl.create_default_context(cafile=trusted.trust)
         expect_equal(fetch(server.admin, "/console/node", CONSOLE, tls=nobody)[0], 401, "nodes without a certificate")
         expect_equal(fetch(server.admin, "/console/node", CONSOLE, tls=trusted.context())[0], status,

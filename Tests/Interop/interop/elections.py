@@ -115,7 +115,7 @@ def calls(recipe, library, order):
         for position in (1, 2):
             result = "true" if order[position] == "C" else {"curator": "false", "kazoo": "badArguments"}[library]
             yield f"handOver to {position}", lambda queue, position=position: queue.hand_over(position), result
-        if order == "COO":
+        if (library, order) == ("curator", "COO"):
             yield "handOver, and announce when the last has left", announce_after_hand_over, "true"
 
 

@@ -71,7 +71,7 @@ def check_full():
     server.start()
     session = open_session(server.port)
     write(300)
-    wait_until(lambda: server.metrics().get("conclave_snapshot_postponed") == "1", "a snapshot waits for room", 20)
+    wait_until(lambda: server.metrics().get("zk_conclave_snapshot_postponed") == "1", "a snapshot waits for room", 20)
     expect(snapshots() <= before + 1, "a snapshot was written where there is no room for it")
     # Less than what a log is reserved in one step.
     disk.leave(2 * MEGABYTE)

@@ -18,7 +18,10 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     ) async throws {
         guard testCase != nil else { return try await function() }
         await Turnstile.shared.enter()
-        let failure = await withWatchdog(for: "\(test.id)", limit: limit + Self.cancellationGrace) {
+        // While all tests start on a busy machine, a task can wait more than a minute for a thread. A shorter limit
+        // therefore does not make the watchdog less patient.
+        let patience = max(limit, Self.live.limit) + Self.cancellationGrace
+        let failure = await withWatchdog(for: "\(test.id)", limit: patience) {
             await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
         }
         await Turnstile.shared.leave()

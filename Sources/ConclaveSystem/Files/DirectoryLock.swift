@@ -59,6 +59,8 @@ package final class DirectoryLock: Sendable {
     /// Lets go of the directory when the last reference is gone.
     deinit {
         _ = ftruncate(file.rawValue, 0)
+        // A program that is just being started shares the descriptor, and would keep the lock for a moment.
+        _ = flock(file.rawValue, LOCK_UN)
         file.close()
     }
 

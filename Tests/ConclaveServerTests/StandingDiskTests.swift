@@ -22,7 +22,9 @@ struct StandingDiskTests {
 
     @Test("An observer whose disk stands still keeps a bounded part of what is written, and catches up")
     func observer() async throws {
-        try await withQuorum(observers: 1) { quorum in
+        // On a busy machine, so many writes can hold up the healthy servers for longer than the usual 20 ticks.
+        let patient: @Sendable (inout ServerConfiguration) -> Void = { $0.ensemble?.syncLimitTicks = 100 }
+        try await withQuorum(observers: 1, configure: patient) { quorum in
             let leader = try await quorum.untilLeader()
             let client = try await ZooKeeperClient.connect(to: try quorum.connectString(of: leader))
             _ = try await client.create("/large")

@@ -18,7 +18,7 @@ struct PlantedTable {
     private static let knownRuns: [String: UInt64] = [
         "skipsTruncation": 52, "takesFailedSyncForDone": 156, "handsOnGaps": 74, "overstaysLease": 247,
         "revivesSessions": 1701, "countsHoldFromAnswer": 1854, "votesWithEmptyDisk": 48, "takesRepetitionForNew": 50,
-        "removesByName": 75, "closesBeforeRepairs": 72, "countsRefusals": 216,
+        "removesByName": 75, "closesBeforeRepairs": 72, "countsRefusals": 570,
     ]
 
     let arguments: SimulateArguments

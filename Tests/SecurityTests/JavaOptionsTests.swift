@@ -35,22 +35,16 @@ struct JavaOptionsTests {
     @Test(
         "What does not count is named with what is open, and the file stays usable",
         arguments: [
-            (
-                "", "-Dzookeeper.sessionRequireClientSASLAuth=true",
-                "SASL needs conclave.loginFile or conclave.users; without it clients get in"
-            ),
             ("audit.enable=false", "-Dzookeeper.audit.enable=true", "audit.enable in line 4 of the file counts"),
             ("", "-Dzookeeper.sslQuorum=true", "only in the file; without it servers talk to each other without TLS"),
-            (
-                "", "-Dzookeeper.audit.enable=\"true\"",
-                "counts as false: only true is true; without it there is no audit log"
-            ),
+            ("", "-Dzookeeper.audit.enable=no", "counts as false"),
+            ("", "-Dzookeeper.snapCount=many", "the default counts"),
+            ("", "-Dzookeeper.tickTime=1", "tickTime counts only in the file"),
             ("", "-Dzookeeper.log.dir=/l", "SERVER_JVMFLAGS: unknown key zookeeper.log.dir"),
             ("", "-Dzookeeper.skipACL=yes", "skipACL counts only in the file"),
             ("", "-Djavax.net.ssl.trustStorePassword=hush", "there is no Java"),
             ("enforce.auth.enabled=yes", "", "without it clients get in without authentication"),
             ("enforce.auth.enable=true", "", "without it clients get in without authentication; did you mean"),
-            ("", "'-Djava.security.auth.login.config=/none'", "login.config has no effect: /none: No such file"),
             ("ssl.crl=true", "", "ssl.crl has no effect"),
         ])
     func named(line: String, options: String, text: String) throws {
@@ -58,6 +52,49 @@ struct JavaOptionsTests {
         #expect(warnings.count == 1 && warnings[0].contains(text) && !warnings[0].contains("hush"), "\(warnings)")
         #expect(
             configuration.security.requiredSchemes == [] && !configuration.security.audits && !configuration.skipsACL)
+    }
+
+    /// Returns the lines that make the server the only member of an ensemble.
+    private func memberLines() throws -> String {
+        try folder.write("myid", "1")
+        return "dataDir=\(folder.path)\nstandaloneEnabled=false\ninitLimit=5\nsyncLimit=2\nserver.1=127.0.0.1:2:3\n"
+    }
+
+    @Test(
+        "An option whose protection cannot be set up stops the start, in either variable",
+        arguments: [
+            ("", "-Dzookeeper.sessionRequireClientSASLAuth=true", "SASL needs conclave.loginFile"),
+            ("", "\"-Dzookeeper.sessionRequireClientSASLAuth=true -Xmx1g\"", "SASL needs conclave.loginFile"),
+            ("", "-Djava.security.auth.login.config=/none -Dzookeeper.sessionRequireClientSASLAuth=true", "/none"),
+            ("", "'-Djava.security.auth.login.config=/none'", "/none"),
+            ("", "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=sals", "no scheme sals"),
+            ("", "-Dzookeeper.enforce.auth.enabled=yes", "must be true or false"),
+            ("", "-Dzookeeper.audit.enable=\"true\"", "must be true or false"),
+            ("", "-Dzookeeper.enforce.auth.enable=true", "did you mean enforce.auth.enabled?"),
+            ("", "-Dzookeeper.admin.forceHTTPS=true", "did you mean admin.forceHttps?"),
+            ("", "-Dzookeeper.sslQuorum=true", "only in the file"),
+            ("", "-Dzookeeper.quorum.auth.serverRequireSasl=true", "only in the file"),
+            ("", "-Dzookeeper.conclave.openNodes=refuse", "only in the file"),
+            ("secureClientPort=4", "-Dzookeeper.ssl.keyStore.location=/none", "trustStore.location"),
+            (
+                "secureClientPort=4\nssl.keyStore.location=/k\nssl.trustStore.location=/t",
+                "-Dcom.sun.net.ssl.checkRevocation=true", "set ssl.crl=true"
+            ),
+        ])
+    func stopsTheStart(line: String, options: String, text: String) throws {
+        let lines = try memberLines() + line
+        for (server, common) in [(options, ""), ("", options)] {
+            let error = #expect(throws: ZooKeeperError.self) { _ = try ServerSecurity(load(lines, server, common).0) }
+            #expect(error?.message.contains(text) == true, "\(String(describing: error))")
+        }
+    }
+
+    @Test("Election intervals that contradict each other are left out, and the other options count")
+    func intervals() throws {
+        let (configuration, warnings) = try load(
+            memberLines(), "-Dzookeeper.fastleader.maxNotificationInterval=1 -Dzookeeper.audit.enable=true")
+        #expect(configuration.security.audits)
+        #expect(warnings.contains { $0.contains("maxNotificationInterval has no effect") })
     }
 
     @Test("A login file that the configuration replaces is named")

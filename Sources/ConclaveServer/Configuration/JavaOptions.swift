@@ -19,16 +19,29 @@ struct JavaOptions: Sendable {
     /// They have lines beyond those of any file.
     private static let firstLine = 2 * ConfigurationFiles.sizeLimit
 
+    /// The keys that switch a protection on with the value `true`.
+    private static let protectingFlags: Set<String> = [
+        "sessionRequireClientSASLAuth", "enforce.auth.enabled", "audit.enable", "admin.forceHttps",
+        "admin.needClientAuth", "ssl.crl", "ssl.quorum.crl", "ssl.ocsp", "ssl.quorum.ocsp",
+        "ssl.clientHostnameVerification", "sslQuorum", "quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl",
+        "quorum.auth.serverRequireSasl", "conclave.refuseUnlisted", "conclave.ignoreListedClientPort",
+    ]
+    /// The other protecting keys that count only in the file, each with the values that ask for no protection.
+    private static let protectingFileKeys: [String: [String]] = [
+        "secureClientPort": [""], "conclave.loginFile": [""], "conclave.users": [""],
+        "conclave.openNodes": ["allow", "warn"], "conclave.wordsFrom": ["any"], "conclave.console": ["write"],
+    ]
+
     private var options: [Option] = []
-    /// The one option that a server does not start without, as in earlier releases.
+    /// The login file of `SERVER_JVMFLAGS`, which counts unless the configuration or `JVMFLAGS` names another.
     private var serversLoginFile: String?
 
     init(environment: [String: String]) {
         for variable in Self.variables {
             for word in environment[variable, default: ""].split(whereSeparator: \.isWhitespace) {
                 // The scripts leave quotes in. Whoever has written them means the option all the same.
-                let isQuoted = word.count > 1 && word.first == word.last && (word.first == "\"" || word.first == "'")
-                let word = isQuoted ? word.dropFirst().dropLast() : word
+                let isQuoted = word.first == "\"" || word.first == "'"
+                let word = isQuoted ? word.dropFirst().dropLast(word.first == word.last ? 1 : 0) : word
                 guard word.hasPrefix("-D") else { continue }
                 let name = word.dropFirst(2).prefix { $0 != "=" }
                 let value = String(word[name.endIndex...].dropFirst())
@@ -44,8 +57,9 @@ struct JavaOptions: Sendable {
 
     /// Adds the options to what a parser has read of a file. Each one for ZooKeeper takes effect, or is named in a warning.
     ///
-    /// A file that can be used without them stays usable: the options that it cannot go with are left out. Blocks.
-    func apply(to parser: inout ConfigurationParser) {
+    /// The files that options name are not read here. ``ServerSecurity`` stops the start if one of them is unusable.
+    /// - Throws: `.badConfiguration` if an option asks for protection that the server would not give.
+    func apply(to parser: inout ConfigurationParser) throws(ZooKeeperError) {
         parser.configuration.security.javaProperties = Dictionary(options.map { ($0.name, $0.value) }) { $1 }
         // A second = tells Java to read no other login files.
         let path = { (value: String) in String(value.drop { $0 == "=" }) }
@@ -67,44 +81,64 @@ struct JavaOptions: Sendable {
                 entries.append(Properties.Entry(key: option.name, value: option.value, line: line))
             }
         }
-        take(entries, into: &parser)
+        let notOverridden = options.filter { parser.line(of: ConfigurationKey.plain($0.name)) == 0 }
+        Self.take(entries, into: &parser)
+        guard !notOverridden.isEmpty else { return }
+        var finished = parser
+        let configuration = try finished.finish().configuration
+        for option in notOverridden {
+            guard let problem = Self.lostProtection(of: option, in: configuration) else { continue }
+            throw ZooKeeperError(.badConfiguration, message: "\(option.variable): -D\(option.name) \(problem)")
+        }
     }
 
-    /// Takes all entries if the configuration can be used with them, else as many as it can; the others are named.
-    private func take(_ entries: [Properties.Entry], into parser: inout ConfigurationParser) {
-        var (taken, problems) = (parser, [Int: String]())
-        func problem(with some: [Properties.Entry]) -> String? {
-            taken = parser
-            do {
-                for entry in some { try taken.take(entry) }
-                var trial = taken
-                _ = try ServerSecurity(trial.finish().configuration)
-                return nil
+    /// Hands the entries to the parser. An unusable entry that keeps nobody out is only named in a warning.
+    private static func take(_ entries: [Properties.Entry], into parser: inout ConfigurationParser) {
+        // The two election intervals must fit each other. Every other check across options concerns protection.
+        let intervals = entries.filter { $0.key.hasPrefix(ConfigurationKey.prefix + "fastleader.") }
+        let groups: [[Properties.Entry]] = entries.filter { !intervals.contains($0) }.map { [$0] } + [intervals]
+        for group in groups where !group.isEmpty {
+            var changed = parser
+            do throws(ZooKeeperError) {
+                for entry in group { try changed.take(entry) }
+                if group == intervals {
+                    var finished = changed
+                    _ = try finished.finish()
+                }
+                parser = changed
             } catch {
-                return error.message
+                for entry in group {
+                    let reason = error.message.trimmingPrefix("\(parser.reader.place(entry.line)): ")
+                    parser.reader.warn(entry.line, "-D\(entry.key) has no effect: \(reason)")
+                }
             }
         }
-        guard !entries.isEmpty, problem(with: entries) != nil else { return parser = taken }
-        // A file that cannot do without them gets them all, and the start tells what is wrong.
-        let withAll = taken
-        guard problem(with: []) == nil else { return parser = withAll }
-        var fitting: [Properties.Entry] = []
-        // Some need others, which may stand behind them.
-        for _ in 0..<3 {
-            for entry in entries where !fitting.contains(entry) {
-                problems[entry.line] = problem(with: fitting + [entry])
-                if problems[entry.line] == nil { fitting.append(entry) }
-            }
+    }
+
+    /// Says why the protection that an option asks for would be missing, as the rest of a sentence about the option.
+    private static func lostProtection(of option: Option, in configuration: ServerConfiguration) -> String? {
+        let (name, value) = (ConfigurationKey.plain(option.name), option.value.lowercased())
+        if option.name == "com.sun.net.ssl.checkRevocation", value == "true" {
+            let security = configuration.security
+            var used: [TLSKeys] = security.servesTLS ? [security.clientKeys] : []
+            if configuration.ensemble?.security.servesTLS == true { used.append(security.quorumKeys) }
+            return used.first { $0.revocationLists == nil }.map { "needs Java; set \($0.prefix)crl=true instead" }
         }
-        _ = problem(with: fitting)
-        for entry in entries {
-            guard let message = problems[entry.line] else { continue }
-            let reason = message.trimmingPrefix("\(parser.reader.origins[entry.line] ?? ""): ")
-            let consequence = ConfigurationKey.consequence(without: entry.key)
-            taken.reader.warn(
-                entry.line, "-D\(options[entry.line - Self.firstLine].name) has no effect: \(reason)\(consequence)")
+        guard isZooKeepers(option.name) else { return nil }
+        // The family "admin." matches the misspelt keys of the admin port, too.
+        guard let key = ConfigurationKey.find(option.name), key.name != "admin." else {
+            guard value == "true", let meant = ConfigurationKey.suggestion(for: name), protectingFlags.contains(meant)
+            else { return nil }
+            return "is unknown; did you mean \(meant)?"
         }
-        parser = taken
+        // A standalone server has no connections to other servers that could be protected.
+        guard key.ensemble == nil || configuration.ensemble != nil else { return nil }
+        let harmless: [String]? =
+            protectingFlags.contains(name) ? ["false", "no", "off", "0"] : protectingFileKeys[name]
+        guard let harmless, !harmless.contains(value) else { return nil }
+        let consequence = ConfigurationKey.consequence(without: name)
+        if key.reading == .file { return "counts only in the file, as \(name)\(consequence)" }
+        return value == "true" ? nil : "must be true or false, without quotes\(consequence)"
     }
 
     private static func isZooKeepers(_ name: String) -> Bool {

@@ -93,7 +93,7 @@ package struct ConfigurationSource: Sendable {
                 try parser.takePending(ServerConfiguration.properties(of: next, bytes), file: next)
             }
         }
-        javaOptions.apply(to: &parser)
+        try javaOptions.apply(to: &parser)
         return parser
     }
 

@@ -43,7 +43,7 @@ final class PeerCheck {
         case .expired: 10
         case .revoked: 23
         case .wrongUse: 26
-        case .notYetValid, .wrongHost, .noList, .listExpired, .other: rejected
+        case .notYetValid, .wrongHost, .noList, .listExpired, .listNotYetValid, .listNotAllowed, .other: rejected
         }
     }
 }

@@ -6,7 +6,7 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
         case notYetValid, expired
         case wrongUse(Certificate.Use)
         case wrongHost, untrusted, noHandshake, noChain
-        /// Missing or expired, by the comparable name of its CA.
+        /// The CA with this comparable name has no revocation list that counts as current.
         case noList(issuer: String)
         /// Worth a warning, and no reason to keep older files.
         case remark
@@ -100,6 +100,7 @@ private struct Survey {
         // A list that revokes this server has to count all the same.
         let kind = refusal.reason == .revoked ? TLSFlaw.Kind.remark : .untrusted
         if case .listExpired = refusal.reason { return }
+        if case .listNotYetValid = refusal.reason { return }
         if refusal.culprit == key.certificate, refusal.reason == .expired || refusal.reason == .notYetValid { return }
         add(kind, "\(own) \(refusal.predicate(of: key.certificate)); servers with the same trust store refuse it")
     }
@@ -117,6 +118,17 @@ private struct Survey {
             add(
                 .noList(issuer: list.issuer.comparableName),
                 "the CRL of \(name) in \(path) has expired: all certificates of that CA are refused")
+        }
+        for list in revocations.notYetValid(at: now) {
+            add(
+                .noList(issuer: list.issuer.comparableName),
+                "the CRL of \(list.issuer.name) in \(path) is not valid before \(list.start): "
+                    + "until then all certificates of that CA are refused")
+        }
+        for signer in trust.certificates where !signer.maySignLists && revocations.hasList(of: signer) {
+            add(
+                .noList(issuer: signer.asIssuer.comparableName),
+                "the key usage of \(signer.subject) in \(path) lacks cRLSign: all certificates of that CA are refused")
         }
         let issuers = trust.certificates.filter { certificate in
             certificate.isAuthority

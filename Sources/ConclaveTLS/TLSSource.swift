@@ -26,7 +26,7 @@ package final class TLSSource: Sendable {
         /// Of the files that it was made of, and of those that were last looked at.
         var used: Stamps
         var seen: Stamps
-        /// When a certificate that has come too early begins.
+        /// When a certificate or a revocation list that has come too early begins.
         var retry: CalendarTime?
     }
 
@@ -62,6 +62,9 @@ package final class TLSSource: Sendable {
             try Self.trust(after: old, at: now, kept: &kept)
         }
         if let start = key?.certificate.start, now < start { next.retry = start }
+        if let start = trust?.revocations?.notYetValid(at: now).first?.start {
+            next.retry = min(start, next.retry ?? start)
+        }
         let before = TLSFlaw.all(in: old, at: now)
         let halves: [(OwnKey?, TrustStore?)] = key != nil && trust != nil ? [(nil, trust), (key, nil)] : []
         for (key, trust) in [(key, trust)] + halves where key != nil || trust != nil {

@@ -41,6 +41,33 @@ struct RevocationTests {
         #expect(try reason([list(issuing)], anchor: 1, days: 51) == .listExpired(issuing.certificate.end))
     }
 
+    @Test("A list is current only from its start, and only if its CA may sign lists")
+    func currentLists() throws {
+        let (leaf, empty) = (try key("leaf", .client, by: root.key), try list(root.key))
+        func reason(_ authority: Certificate, at time: CalendarTime) -> CertificateRefusal.Reason? {
+            let path = CertificatePath([leaf.certificate, authority], anchorIndex: 1)
+            return Revocations([empty]) { _, _ in true }.objection(to: path, at: time)?.reason
+        }
+        #expect(reason(root.key.certificate, at: empty.start) == nil)
+        #expect(reason(root.key.certificate, at: empty.start.adding(seconds: -1)) == .listNotYetValid(empty.start))
+        // These are the encoded key usages keyCertSign with cRLSign, and keyCertSign alone.
+        let (both, one): ([UInt8], [UInt8]) = ([4, 4, 3, 2, 1, 6], [4, 4, 3, 2, 2, 4])
+        let restricted = try Certificate(der: root.key.certificate.der.replacing(both, with: one))
+        #expect(reason(restricted, at: now) == .listNotAllowed)
+    }
+
+    @Test("A list that is not valid yet lets nobody in, and a reload keeps the current list beside it")
+    func earlyList() throws {
+        let source = try peer { $0.peersExpect = nil }
+        let alice = try root.issue("alice")
+        let early = try root.key.revocationList(of: [], at: now.adding(days: 5))
+        try root.folder.write("ca.pem", root.key.certificatePEM + early)
+        #expect(source.refresh().remarks.joined().contains("is not valid before"))
+        #expect(try EnginePair(root.context(alice), source.context, host: "zk1").failures == "")
+        let restarted = try TLSContext(source.context.settings)
+        #expect(try EnginePair(root.context(alice), restarted, host: "zk1").server.failure.contains("not valid before"))
+    }
+
     @Test("A list that is made names what earlier ones did")
     func accumulates() throws {
         let (one, two) = (try key("one", .client, by: root.key), try key("two", .client, by: root.key))

@@ -18,6 +18,8 @@ package struct Certificate: Equatable, Sendable {
     package let alternativeNames: [AlternativeName]
     /// Whether it may sign others.
     package let isAuthority: Bool
+    /// Whether its key usage, if it has one, allows it to sign revocation lists (`cRLSign`).
+    package let maySignLists: Bool
     /// As it is encoded.
     let serial: [UInt8]
     let encodedSubject: [UInt8]
@@ -48,8 +50,10 @@ package struct Certificate: Equatable, Sendable {
         let constraint = parts("2.5.29.19")?.first
         isAuthority = constraint?.tag == DER.Tag.boolean && constraint?.content.first != 0
         usages = parts("2.5.29.37")?.compactMap { try? $0.identifier() }
-        signs =
-            extensions["2.5.29.15"].flatMap { try? DER($0).content.dropFirst().first ?? 0 }.map { $0 >= 0x80 } ?? true
+        let keyUsage: UInt8? = extensions["2.5.29.15"].flatMap { try? DER($0).content.dropFirst().first ?? 0 }
+        let allowed = keyUsage ?? UInt8.max
+        signs = allowed & 0x80 != 0
+        maySignLists = allowed & 0x02 != 0
         listNames = parts("2.5.29.31")?.flatMap(RevocationList.names) ?? []
     }
 

@@ -55,6 +55,9 @@ package struct RevocationList: Sendable {
         issuer.mayBe(certificate.issuer) ? revoked[certificate.serial] : nil
     }
 
+    /// Whether the list has become valid and has not expired.
+    func isCurrent(at now: CalendarTime) -> Bool { start <= now && now <= (end ?? now) }
+
     /// Whether the list would name a certificate if that were revoked.
     func covers(_ certificate: Certificate) -> Bool {
         issuer.mayBe(certificate.issuer) && !isIncomplete && !scope.contains(where: Self.partialScopes.contains)

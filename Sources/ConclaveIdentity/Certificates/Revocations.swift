@@ -23,6 +23,9 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
         case revoked
         case noList
         case listExpired(CalendarTime)
+        case listNotYetValid(CalendarTime)
+        /// The key usage of the CA does not allow it to sign revocation lists.
+        case listNotAllowed
         /// In the words of the TLS library.
         case other(String)
     }
@@ -49,6 +52,9 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
         case .noList:
             "cannot be checked: the trust store has no CRL of \(culprit.issuer.name) that covers it and has that CA's signature"
         case .listExpired(let end): "cannot be checked: the CRL of \(culprit.issuer.name) expired on \(end)"
+        case .listNotYetValid(let start):
+            "cannot be checked: the CRL of \(culprit.issuer.name) is not valid before \(start)"
+        case .listNotAllowed: "cannot be checked: the key usage of \(culprit.issuer.name) lacks cRLSign"
         case .other(let text): "\(which)is refused: \(text)"
         }
     }
@@ -76,9 +82,18 @@ package struct Revocations: Sendable {
         current.filter { $0.end ?? now < now }.sorted { $0.issuer.name < $1.issuer.name }
     }
 
-    /// Whether a list with this issuer's name has not ended.
+    /// The next list to become valid in each series that has no current list, sorted by their starts.
+    package func notYetValid(at now: CalendarTime) -> [RevocationList] {
+        let next = allSeries.compactMap { series -> RevocationList? in
+            if series.contains(where: { $0.isCurrent(at: now) }) { return nil }
+            return series.filter { now < $0.start }.min { $0.start < $1.start }
+        }
+        return next.sorted { ($0.start, $0.issuer.name) < ($1.start, $1.issuer.name) }
+    }
+
+    /// Whether a list with this issuer's name is current.
     package func hasList(named name: String, at now: CalendarTime) -> Bool {
-        lists[name, default: []].contains { $0.element.end ?? now >= now }
+        lists[name, default: []].contains { $0.element.isCurrent(at: now) }
     }
 
     package func hasList(of authority: Certificate) -> Bool { !lists(of: authority.asIssuer, authority).isEmpty }
@@ -96,20 +111,31 @@ package struct Revocations: Sendable {
         if let revocation = revocation(in: path) { return revocation }
         for (index, certificate) in path.certificates.enumerated() {
             let covering = lists(about: index, in: path).filter { $0.covers(certificate) }
-            guard let end = covering.map({ $0.end ?? now }).max() else {
+            guard !covering.isEmpty else {
                 if index < path.anchorIndex { return CertificateRefusal(.noList, certificate) }
                 continue
             }
-            if end < now { return CertificateRefusal(.listExpired(end), certificate) }
+            if signer(of: index, in: path)?.maySignLists == false {
+                return CertificateRefusal(.listNotAllowed, certificate)
+            }
+            if covering.contains(where: { $0.isCurrent(at: now) }) { continue }
+            if let start = covering.map(\.start).filter({ now < $0 }).min() {
+                return CertificateRefusal(.listNotYetValid(start), certificate)
+            }
+            return CertificateRefusal(.listExpired(covering.compactMap(\.end).max() ?? now), certificate)
         }
         return nil
     }
 
     private func lists(about index: Int, in path: CertificatePath) -> [RevocationList] {
+        lists(of: path.certificates[index].issuer, signer(of: index, in: path))
+    }
+
+    /// The CA that has signed the certificate at an index, if the path includes that CA.
+    private func signer(of index: Int, in path: CertificatePath) -> Certificate? {
         let certificate = path.certificates[index]
         let isRoot = certificate.issuer.mayBe(certificate.asIssuer)
-        return lists(
-            of: certificate.issuer, path.certificates.dropFirst(index + 1).first ?? (isRoot ? certificate : nil))
+        return path.certificates.dropFirst(index + 1).first ?? (isRoot ? certificate : nil)
     }
 
     /// - Parameter authority: `nil` above the trust store, where only the name can be compared.
@@ -119,9 +145,13 @@ package struct Revocations: Sendable {
         }.map(\.element)
     }
 
+    private var allSeries: [[RevocationList]] {
+        Array(Dictionary(grouping: lists.values.joined().map(\.element), by: \.series).values)
+    }
+
     /// The last of each series, if that ever ends.
     private var current: [RevocationList] {
-        Dictionary(grouping: lists.values.joined().map(\.element), by: \.series).values.compactMap { series in
+        allSeries.compactMap { series in
             series.contains { $0.end == nil } ? nil : series.max { $0.end ?? $0.start < $1.end ?? $1.start }
         }
     }

@@ -16,6 +16,8 @@ package struct AdminConfiguration: Sendable {
     package var sessionTimeoutMilliseconds = 0...0
     /// How many file descriptors HTTP connections must leave free.
     package var reservedDescriptors = 0
+    /// When no more than `descriptors` are free, each HTTP port keeps at most `connections` open.
+    package var scarcity = (descriptors: 0, connections: 0)
     /// Says what is missing to write a snapshot of so many bytes. Blocks.
     package var snapshotShortage: @Sendable (Int64) -> String? = { _ in nil }
     package let snapshotFolder: String

@@ -79,7 +79,7 @@ package final class Monitor {
         ports.append(
             try HTTPPort(
                 listener, loop: context.loop, idleMilliseconds: configuration.http.idleMilliseconds,
-                reservedDescriptors: configuration.reservedDescriptors,
+                reservedDescriptors: configuration.reservedDescriptors, scarcity: configuration.scarcity,
                 origins: OriginRules(names: configuration.hostNames + [HostFacts.current.hostName]),
                 admission: { [context] in context.host.admitCaller($0, from: $1?.javaHost ?? "local") },
                 handler: handler))

@@ -18,6 +18,7 @@ struct ReserveTests {
     func descriptors(limit: Int, storage: Int) {
         let reserve = DescriptorReserve(limit: limit)
         #expect(reserve.storage == storage && reserve.storageAndServers == 2 * storage)
+        #expect(4 * reserve.connectionsPerHTTPPort == storage)
     }
 
     @Test("A warning is given at once, and then every ten seconds for all that came after it")

@@ -32,6 +32,7 @@ final class HTTPPort {
     let loop: EventLoop
     let idleMilliseconds: Int64
     private let listener: HTTPListener
+    private let scarcity: (descriptors: Int, connections: Int)
     private let origins: OriginRules
     private let handshakes: TLSAcceptor
     private let admission: Admission
@@ -41,12 +42,13 @@ final class HTTPPort {
 
     init(
         _ listener: HTTPListener, loop: EventLoop, idleMilliseconds: Int, reservedDescriptors: Int,
-        origins: OriginRules, admission: @escaping Admission,
+        scarcity: (descriptors: Int, connections: Int), origins: OriginRules, admission: @escaping Admission,
         handler: @escaping Handler
     ) throws(SystemError) {
         self.listener = listener
         self.loop = loop
         self.idleMilliseconds = Int64(idleMilliseconds)
+        self.scarcity = scarcity
         self.origins = origins
         self.admission = admission
         self.handler = handler
@@ -79,8 +81,11 @@ final class HTTPPort {
     func forget(_ connection: HTTPConnection) { connections.removeAll { $0 === connection } }
 
     private func accept(_ socket: Socket, _ peer: SocketAddress?) {
-        guard connections.count + handshakes.count < HTTPLimits.connections.value || makeRoom() else {
-            return socket.close()
+        let isScarce = socket.descriptor.isAmongLast(scarcity.descriptors)
+        let limit = isScarce ? scarcity.connections : HTTPLimits.connections.value
+        let excess = connections.count + handshakes.count + 1 - limit
+        for _ in 0..<max(0, excess) {
+            guard makeRoom() else { return socket.close() }
         }
         guard let tls = listener.tls else { return serve((socket, nil, nil), peer) }
         handshakes.accept(socket, tls.context, allowsPlain: listener.allowsPlain) { [self] outcome in

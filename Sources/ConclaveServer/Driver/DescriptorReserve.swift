@@ -10,6 +10,9 @@ struct DescriptorReserve: Equatable {
     let storage: Int
     /// The same again for connections between servers.
     var storageAndServers: Int { 2 * storage }
+    /// How many of the servers' descriptors each of the two HTTP ports may use, so that a server that is full of
+    /// clients still answers health checks and metrics. Half of those descriptors remain for the servers.
+    var connectionsPerHTTPPort: Int { storage / 4 }
 
     /// - Parameter limit: how many descriptors the process may have.
     init(limit: Int) { storage = min(64, max(0, limit) / 8) }

@@ -24,7 +24,9 @@ extension ServerDriver: AdminHost {
         admin.maximumConnectionsPerAddress = configuration.maximumConnectionsPerAddress
         admin.tickTimeMilliseconds = configuration.tickTimeMilliseconds
         admin.sessionTimeoutMilliseconds = configuration.sessionTimeoutMilliseconds
-        admin.reservedDescriptors = DescriptorReserve.current.storageAndServers
+        let reserve = DescriptorReserve.current
+        admin.reservedDescriptors = reserve.storage
+        admin.scarcity = (reserve.storageAndServers, reserve.connectionsPerHTTPPort)
         admin.snapshotShortage = SnapshotRoom(directory: admin.snapshotFolder).shortage
         return admin
     }

@@ -68,10 +68,10 @@ class Service:
         self.process.send_signal(signal.SIGHUP)
         self.hear("RELOADING=1", "READY=1")
 
-    def logged(self, text):
+    def logged(self, text, field="message"):
         def find():
             lines = [json.loads(line) for line in self.log.read_text().split("\n")[:-1]]
-            return next((line for line in lines if text in line["message"]), None)
+            return next((line for line in lines if text in line[field]), None)
         return wait_until(find, f"the log says: {text}", 60)
 
     def probes(self):
@@ -122,7 +122,7 @@ def check_first_member():
     service.start(CONCLAVE_MY_ID="2", TZ="IST-5:30")
     service.hear("READY=1")
     expect_equal(service.probes(), [200, 503], "alive and not ready without a quorum")
-    line = service.logged("looks for a leader")
+    line = service.logged("looking", "kind")
     moment = datetime.datetime.fromisoformat(line["time"])
     expect_equal((line["server"], line["kind"], moment.strftime("%z")), (2, "looking", "+0530"), "a line of the log")
     expect(abs(moment.timestamp() - service.file.stat().st_mtime) < 600, f"{moment} is now")
@@ -145,6 +145,31 @@ def check_stuck_disk():
     wait_until(lambda: service.probes() == [503, 503], "both probes fail while the disk stands still", 60, pause=0.1)
     service.held.unlink()
     wait_until(lambda: service.probes() == [200, 200], "alive and ready again")
+    service.stop()
+
+
+def check_full_server():
+    service, metrics = Service(), free_port()
+    service.add("maxClientCnxns=0", "nio.sessionlessCnxnTimeout=600000", f"metricsProvider.httpPort={metrics}",
+                "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider")
+    limited = service.folder / "limited"
+    limited.write_text('#!/bin/sh\nulimit -n 256 && exec "$TOOL" "$@"\n')
+    limited.chmod(0o700)
+    service.start(limited, TOOL=conclave_tool())
+    service.hear("READY=1")
+    with contextlib.ExitStack() as held:
+        def crowd(port, count):
+            for _ in range(count):
+                held.enter_context(socket.create_connection(("127.0.0.1", port), timeout=60))
+        crowd(service.port, 256)
+        service.logged("file descriptors the last are kept")
+        for idle in (0, 60):
+            crowd(service.admin, idle)
+            crowd(metrics, idle)
+            expect_equal([*service.probes(), status("127.0.0.1", metrics, "/metrics")], [200] * 3,
+                         f"probes and metrics beside {idle} idle connections at each HTTP port")
+        free = 256 - len(os.listdir(f"/proc/{service.process.pid}/fd"))
+        expect(free > 40, f"storage and other servers keep their descriptors ({free} are free)")
     service.stop()
 
 
@@ -187,6 +212,7 @@ CHECKS = [
     ("service-reload", "SIGHUP: keys, certificates, passwords, a broken and a missing file", check_reload),
     ("service-first-member", "without a quorum: started for systemd, alive, not ready", check_first_member),
     ("service-stuck-disk", "SIGHUP during the start; liveness fails while the disk stands still", check_stuck_disk),
+    ("service-full-server", "a server that is full of clients answers probes and metrics", check_full_server),
     ("service-start-errors", "errors of the start are JSON too", check_start_errors),
     ("service-unit", "systemd rates the unit's exposure at 2.0 or less", check_unit),
     ("service-package", "the program of the Debian package does TLS without Swift's libraries", check_package),

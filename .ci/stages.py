@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                "Benchmarks/{dead-holder,recipe_tools,stability,stability_cases,stopped-leader}")
+                "Benchmarks/{dead-holder,recipe_tools,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alerts,authority,console_*,cron*,earlier,elections,"
                "fencing,identities,kube_*,metric_*,ports,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")
@@ -128,6 +128,11 @@ STAGES = [
         "Benchmarks/stability links -s 60",
         "Benchmarks/stability clients -s 60",
         "Benchmarks/stability cpu-limit -s 60",
+    ], needs=["release"]),
+    Stage("slow-disks", "deep", "slow disks on all servers cost no lock, and no more elections than Apache has", [
+        # The short interop check installs the packages that Apache's servers need.
+        f"{INTEROP} Tests/Interop/run healing-apache",
+        "Benchmarks/slow-disks",
     ], needs=["release"]),
     Stage("more-seeds", "deep", "simulations on the fixed seeds that follow those of the gate", [
         f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"

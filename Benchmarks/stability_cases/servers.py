@@ -45,25 +45,29 @@ def until(condition: Callable[[], object], seconds: float, pause: float = 0.05) 
     return True
 
 
+def conclave_command(configuration: str) -> list[str]:
+    """The server runs without --verbose, and logs in the format that `Servers.lines` reads."""
+    return ["env", "CONCLAVE_LOG_FORMAT=json", harness.conclave_tool(), "server", configuration]
+
+
 class Servers:
     """Nothing runs before `launch`. `name` begins the names of the logs; the data are a copy of those of `like`."""
 
-    def __init__(self, bench: Bench, name: str, like: "Servers | None" = None) -> None:
+    def __init__(self, bench: Bench, name: str, like: "Servers | None" = None, is_apache: bool = False) -> None:
         self.bench = bench
         self.resources = ExitStack()
         #: Words before the command of a server.
         self.prefixes: dict[int, list[str]] = {id_: [] for id_ in IDS}
         with bench.creating():
-            self.ensemble = ensemble.Ensemble("ccc")
+            self.ensemble = ensemble.Ensemble("aaa" if is_apache else "ccc")
             for id_ in IDS:
                 server = self.ensemble[id_]
                 self.resources.callback(shutil.rmtree, server.folder, ignore_errors=True)
                 server.output = os.path.join(bench.logs, f"{name}-{id_}.log")
                 open(server.output, "w").close()
-                # Without --verbose, and in the format that `lines` reads.
-                server.command = lambda configuration, id_=id_: [
-                    *self.prefixes[id_], "env", "CONCLAVE_LOG_FORMAT=json", harness.conclave_tool(), "server",
-                    configuration]
+                command = server.command if is_apache else conclave_command
+                server.command = lambda configuration, id_=id_, command=command: [
+                    *self.prefixes[id_], *command(configuration)]
                 if like:
                     shutil.copytree(like.ensemble[id_].data, server.data, dirs_exist_ok=True)
 

@@ -29,8 +29,10 @@ def setting(path: str, size_bytes: int) -> Request:
 class Session:
     """It begins at its home server, and moves to another only if it loses its connection. One thread uses it."""
 
-    def __init__(self, servers: Servers, home: int, timeout_seconds: int = 40) -> None:
+    def __init__(self, servers: Servers, home: int, timeout_seconds: int = 40, retry_seconds: float = 0.2) -> None:
         self.servers, self.home, self.timeout_seconds = servers, home, timeout_seconds
+        #: The pause after no server has accepted a connection.
+        self.retry_seconds = retry_seconds
         #: The server that it is connected to, or was last.
         self.server = home
         #: 0 before the session is opened, and after its end.
@@ -132,5 +134,5 @@ class Session:
             self._connection.reminds_after = self._connection.timeout = self.timeout_seconds / 3
             self.server, self.id, self._password = server, id_, password
             return True
-        time.sleep(0.2)
+        time.sleep(self.retry_seconds)
         return False

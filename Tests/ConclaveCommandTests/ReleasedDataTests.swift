@@ -69,16 +69,16 @@ struct ReleasedDataTests {
     @Test("A server that stood alone stays out of an ensemble that has begun without it", arguments: releases)
     func late(release: String) async throws {
         try await withCopy(of: release + "/alone") { alone in
-            let warnings = Mailbox<Void>()
+            let alerts = Mailbox<Void>()
             let quorum = try await LocalQuorum.start(dataDirectory: alone + "-ensemble") { configuration in
-                configuration.onEvent = { if $0.message.contains("do not vote together") { warnings.put(()) } }
+                configuration.onEvent = { if $0.kind == .cannotHeal { alerts.put(()) } }
             }
             try await quorum.kill(1)
             let directory = alone + "-ensemble/1"
             try FileManager.default.removeItem(atPath: directory + "/version-2")
             try FileManager.default.copyItem(atPath: alone + "/version-2", toPath: directory + "/version-2")
             try await quorum.restart(1)
-            try await warnings.next()
+            try await alerts.next()
             #expect(try !quorum.isServing(1))
             await quorum.stop()
             try await expectEverything(in: directory)

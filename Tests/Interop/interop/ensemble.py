@@ -33,13 +33,31 @@ class ConclaveMember(Conclave):
         return super().command(configuration) + ["--verbose"]
 
 
-#: What a learner says when it has been told how to catch up, by kind of server.
-METHODS = {
-    "apache": {"DIFF": "Getting a diff from the leader", "SNAP": "Getting a snapshot from leader",
-               "TRUNC": "Truncating log to get in sync with the leader"},
-    "conclave": {"DIFF": "sends what is missing from", "SNAP": "sends a snapshot at",
-                 "TRUNC": "never had what follows"},
-}
+#: What Apache's learner says when it has been told how to catch up. Its releases are pinned, so the words cannot change.
+#: Its files do not tell, because it also writes a snapshot after TRUNC, and often catches up a second time.
+APACHE_METHODS = {"DIFF": "Getting a diff from the leader", "SNAP": "Getting a snapshot from leader",
+                  "TRUNC": "Truncating log to get in sync with the leader"}
+
+
+def logged_zxids(server):
+    """The zxids of all complete entries in a server's transaction logs."""
+    found = set()
+    for path in glob.glob(os.path.join(server.data, "version-2", "log.*")):
+        with open(path, "rb") as file:
+            file.seek(16)
+            # An entry is a checksum, a length, the transaction and the letter B. The zxid follows the session and the xid.
+            while len(header := file.read(12)) == 12 and (length := struct.unpack(">qi", header)[1]) > 0:
+                entry = file.read(length + 1)
+                if entry[length:] != b"B":
+                    break
+                found.add(struct.unpack_from(">q", entry, 12)[0])
+    return found
+
+
+def snapshot_files(server):
+    """Each snapshot with its modification time, because a new snapshot may take the name of an old one."""
+    return {(path, os.stat(path).st_mtime_ns) for path in glob.glob(os.path.join(server.data, "version-2", "snapshot.*"))
+            if re.search(r"snapshot\.[0-9a-f]+$", path)}
 
 
 class Ensemble:
@@ -227,15 +245,28 @@ class Ensemble:
         except OSError:
             return 0
 
-    def method(self, id_, mark):
-        """How the server was first brought up to date since the mark: `DIFF`, `SNAP` or `TRUNC`.
+    def snapshots_sent(self):
+        return sum(int(self[id_].metrics().get("zk_snap_count", 0)) for id_ in self.running)
+
+    def before_return(self, id_):
+        """What `method` needs to know about a server that is down and about to start again."""
+        return self.mark(id_), max(logged_zxids(self[id_]), default=None), snapshot_files(self[id_]), self.snapshots_sent()
+
+    def method(self, id_, before):
+        """How a server that serves again was first brought up to date since `before_return`: `DIFF`, `SNAP` or `TRUNC`.
 
         The first time, because Apache's follower often begins again when there are writes meanwhile (ZOOKEEPER-4643).
         """
+        mark, last_zxid, snapshots, sent = before
+        if self[id_].kind == "conclave":
+            # A new file alone could be the server's own snapshot, and the count alone could be for another learner.
+            if snapshot_files(self[id_]) - snapshots and self.snapshots_sent() > sent:
+                return "SNAP"
+            return "DIFF" if last_zxid is None or last_zxid in logged_zxids(self[id_]) else "TRUNC"
         with open(self[id_].output, "rb") as file:
             file.seek(mark)
             text = file.read().decode("utf-8", "replace")
-        found = [(text.find(words), name) for name, words in METHODS[self[id_].kind].items() if words in text]
+        found = [(text.find(words), name) for name, words in APACHE_METHODS.items() if words in text]
         return min(found)[1] if found else None
 
     # Agreement.

@@ -3,6 +3,8 @@
 Needs root, for a small file system of its own.
 """
 
+import errno
+
 from .harness import *
 from .jute import *
 
@@ -92,7 +94,9 @@ def check_full():
     except (Closed, OSError):
         count += 1
     wait_until(lambda: not server.alive(), "a server that cannot write its log ends", 20)
-    expect("storage failed" in server.log_tail(10_000), f"no reason was given: {server.log_tail()}")
+    expect_equal(server.process.returncode, 1, "exit status")
+    expect(any(os.strerror(errno.ENOSPC) in event["message"] for event in server.events("failed")),
+           f"no reason was given: {server.log_tail()}")
     disk.empty()
     server.start()
     expect_equal(open_session(server.port).ask(GET_DATA, path_watch_(f"/n{count - 2}"))[0], 0, "the last answered write")

@@ -5,6 +5,7 @@ Nothing here waits for a fixed time: every wait names a condition and a deadline
 
 import atexit
 import glob
+import json
 import os
 import random
 import re
@@ -152,7 +153,22 @@ def release_since(mark):
                 _folders.remove(folder)
 
 
-SLOW_SYNCS = re.compile(r"a sync of the transaction log took (\d+) ms|fsync-ing the write ahead log in \S+ took (\d+)ms")
+def events_in(text, kind):
+    """The events of one kind in Conclave's JSON log."""
+    found = []
+    for line in text.split("\n"):
+        try:
+            event = json.loads(line)
+        except ValueError:
+            # The line is still being written, or it belongs to the audit log or to the report of a crash.
+            continue
+        if isinstance(event, dict) and event.get("kind") == kind:
+            found.append(event)
+    return found
+
+
+#: Apache's log has no event kinds, but its releases are pinned, so this sentence cannot change.
+APACHE_SLOW_SYNC = re.compile(r"fsync-ing the write ahead log in \S+ took (\d+)ms")
 
 
 def longest_sync(mark):
@@ -163,9 +179,9 @@ def longest_sync(mark):
     for folder in folders:
         for path in glob.glob(os.path.join(folder, "*.out")):
             with open(path, errors="replace") as log:
-                for line in log:
-                    found = SLOW_SYNCS.search(line)
-                    longest = max(longest, int(found.group(1) or found.group(2)) if found else 0)
+                text = log.read()
+            durations = [event.get("duration_ms", 0) for event in events_in(text, "diskSlow")]
+            longest = max([longest, *map(int, durations + APACHE_SLOW_SYNC.findall(text))])
     return longest
 
 
@@ -240,6 +256,7 @@ class Server:
     """One server process on loopback, Conclave's or Apache's, configured by the same file."""
 
     kind = "server"
+    log_format = "json"
 
     def __init__(self, folder=None, port=None, settings=None):
         self.folder = folder or temporary_folder()
@@ -283,7 +300,8 @@ class Server:
         """Starts the process and does not wait for anything."""
         with open(self.output, "ab") as out:
             self.process = spawn(self.command(self.write_configuration()), stdout=out, stderr=out,
-                                 stdin=subprocess.DEVNULL, cwd=self.folder)
+                                 stdin=subprocess.DEVNULL, cwd=self.folder,
+                                 env={**os.environ, "CONCLAVE_LOG_FORMAT": self.log_format})
 
     def start(self, seconds=60.0):
         self.launch()
@@ -304,6 +322,10 @@ class Server:
                 return file.read()[-count:].decode("utf-8", "replace").strip()
         except OSError:
             return ""
+
+    def events(self, kind):
+        with open(self.output, errors="replace") as log:
+            return events_in(log.read(), kind)
 
     def stop(self):
         code = end_process(self.process, signal.SIGTERM)

@@ -84,11 +84,12 @@ def person():
         for id_ in ensemble.ids:
             spoil(ensemble[id_], "c")
         ensemble.launch()
-        commands = {id_: wait_until(lambda: re.search(r"restart the server: (touch '.*')", ensemble[id_].log_tail(20_000)),
-                                    f"server {id_} calls for a person", PATIENCE).group(1) for id_ in ensemble.ids}
+        for id_ in ensemble.ids:
+            alerts = wait_until(lambda: ensemble[id_].events("cannotHeal"), f"server {id_} calls for a person", PATIENCE)
+            expect(ensemble[id_].data in alerts[0]["message"], f"the alert names no data directory: {alerts[0]}")
         expect(not any(map(ensemble.role, ensemble.ids)), "a server serves although a write is lost")
         for id_ in (1, 2):
-            subprocess.run(commands[id_], shell=True, check=True)
+            open(os.path.join(ensemble[id_].data, "conclave.accept-loss"), "w").close()
             expect_equal(ensemble[id_].stop(), 0, "the status of a damaged server that is stopped")
         ensemble.start(1, 2)
         expect_nodes(ensemble, "ab")
@@ -135,6 +136,6 @@ CHECKS = [
     ("healing-leader", "a server with a flipped bit, then with an empty disk, gets its data back", from_leader("ccc")),
     ("healing-apache", "the same from Apache's servers", from_leader("caa")),
     ("healing-entries", "two damaged servers mend each other's logs beside one of Apache's", from_each_other),
-    ("healing-person", "an entry is damaged everywhere: nobody serves until the command that they name is run", person),
+    ("healing-person", "an entry is damaged everywhere: nobody serves until the operator accepts the loss", person),
     ("resize", "1, 3, 5 and 3 servers under load, with restarts in between", resize),
 ]

@@ -170,8 +170,11 @@ class Site(SecureEnsemble):
     def publish(self, name, end=None):
         """A new CRL of one CA. Returns whether all servers use it."""
         self.lists[name] = self.authorities[name].revocation_list(end)
-        news = [f"{store} connections (use the changed|go on with the old)" for store in ("client", "quorum", "admin")]
-        return "go on with the old" not in self.change(self.trust, self.trust_store(), *news)
+        stores = ("client", "quorum", "admin")
+        # A store that is refused has no event kind of its own. Its sentence only ends the wait.
+        news = [f'"certificateReloaded".*{store}|{store} connections go on with the old' for store in stores]
+        reloads = self.change(self.trust, self.trust_store(), *news).count('"certificateReloaded"')
+        return reloads >= len(stores) * len(self.running)
 
     def refusals(self, id_):
         found = samples(fetch(self[id_].settings["metricsProvider.httpPort"], "/metrics")[1].decode())

@@ -13,7 +13,7 @@ from . import metric_scenes as scenes
 from .admin import watched
 from .authority import DAY
 from .harness import Failure, expect, wait_until, word
-from .keys import run, wait_said
+from .keys import run
 from .metric_reader import POSITIVE, Between, MetricReader
 from .metric_scenes import PATIENCE, TOLERANT, post_writes, session, standalone, write
 
@@ -77,7 +77,7 @@ def remote_client(reader):
     server, address = standalone({"clientPortAddress": "0.0.0.0"}), "192.0.2.1"
     scenes.prefix(server, "unshare", "-n", "sh", "-c", f'ip link set lo up && ip addr add {address} dev lo && exec "$@"', "sh")
     server.launch()
-    wait_said(server, "serving clients")
+    wait_until(lambda: server.events("serving"), "the server serves", scenes.PATIENCE)
 
     def ask(host, port, text):
         program = (f"import socket; s = socket.create_connection({host, port}); s.sendall({text}); "

@@ -297,7 +297,7 @@ def leader_replaced(ensemble, root):
         expect_equal(session.ask(CREATE, create_(f"{root}/{number}", b"x" * number))[0], 0, "a create")
     error, value = session.ask(EXISTS, path_watch_(f"{root}/kept"))
     expect(error == 0 and value[0].owner == kept.session, "the ephemeral node of the session is gone")
-    mark = ensemble.mark(old)
+    mark = ensemble.before_return(old)
     ensemble.launch(old)
     ensemble.wait_serving(old)
     expect_equal(ensemble.method(old, mark), "DIFF", f"how server {old} caught up{ensemble.tails()}")
@@ -321,7 +321,7 @@ def far_behind(ensemble, root):
     session = ensemble.session(leader)
     ensemble.kill(follower)
     many(session, root)
-    mark = ensemble.mark(follower)
+    mark = ensemble.before_return(follower)
     ensemble.launch(follower)
     number = FAR_BEHIND
     while ensemble.role(follower) is None:
@@ -334,7 +334,7 @@ def far_behind(ensemble, root):
     ensemble.wait_equal()
     # What it got is on its disk too.
     ensemble.kill(follower)
-    mark = ensemble.mark(follower)
+    mark = ensemble.before_return(follower)
     ensemble.launch(follower)
     ensemble.wait_serving(follower)
     expect_equal(ensemble.method(follower, mark), "DIFF", f"how server {follower} caught up again{ensemble.tails()}")
@@ -399,7 +399,7 @@ def tail(kinds, goes_on):
                 session = ensemble.session(1)
                 many(session, "/went-on", 10)
                 session.close_session()
-            mark = ensemble.mark(3)
+            mark = ensemble.before_return(3)
             ensemble.start(3)
             # Across an epoch with transactions no log can be cut, so the whole tree goes over.
             expect_equal(ensemble.method(3, mark), "SNAP" if goes_on else "TRUNC",
@@ -466,7 +466,7 @@ def observers(kinds, leader):
                 ensemble.kill(4, 5)
                 session = ensemble.session(leader)
                 many(session, f"/missed-{count}", count)
-                marks = {id_: ensemble.mark(id_) for id_ in (4, 5)}
+                marks = {id_: ensemble.before_return(id_) for id_ in (4, 5)}
                 ensemble.start(4, 5)
                 expect_equal({id_: ensemble.method(id_, mark) for id_, mark in marks.items()}, {4: method, 5: method},
                              f"how the observers caught up{ensemble.tails()}")

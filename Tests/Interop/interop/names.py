@@ -13,7 +13,7 @@ export HOME=$d
 hosts() { printf '%s\\n' "$@" > $d/hosts; }
 hosts '127.0.0.1 localhost' '::1 localhost'
 mount --bind $d/hosts /etc/hosts
-serve() { "$CONCLAVE" server $d/$1.cfg > $d/$1.log 2>&1 & }
+serve() { "$CONCLAVE" server $d/$1.cfg --log-format json > $d/$1.log 2>&1 & }
 trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
 ask() { "$CONCLAVE" shell --connect-timeout 20s --server "$@"; }
 """
@@ -53,9 +53,9 @@ mkdir $d/1; echo 1 > $d/1/myid
 printf 'tickTime=500\\ninitLimit=10\\nsyncLimit=5\\nstandaloneEnabled=false\\n' > $d/1.cfg
 printf 'dataDir=%s/1\\nclientPort=32001\\nserver.1=zk-0:32002:32003\\n' $d >> $d/1.cfg
 serve 1
-timeout 60 bash -c 'until grep -q "tried again" $0; do sleep 0.1; done' $d/1.log || exit 1
+timeout 60 bash -c 'until grep -q "warning.*zk-0" $0; do sleep 0.1; done' $d/1.log || exit 1
 hosts '127.0.0.1 localhost zk-0'
-ask 127.0.0.1:32001 create /late && grep -q 'tried again' $d/1.log
+ask 127.0.0.1:32001 create /late
 """)
 
 
@@ -73,7 +73,7 @@ done
 for n in 1 2 3; do ask 127.0.0.1:3200$n create /first-$n || exit 1; done
 for n in 1 2 3; do ip addr del 10.0.1.$n/32 dev lo; done
 # The leader steps down when nothing has been heard for syncLimit.
-for n in 1 2 3; do timeout 60 bash -c 'until grep -q "no longer" $0; do sleep 0.1; done' $d/$n.log || exit 1; done
+for n in 1 2 3; do timeout 60 bash -c 'until grep -q roleLost $0; do sleep 0.1; done' $d/$n.log || exit 1; done
 for n in 1 2 3; do ask 127.0.0.1:3200$n create /second-$n || exit 1; done
 """)
 

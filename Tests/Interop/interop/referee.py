@@ -78,6 +78,9 @@ class Referee:
 
 
 class ConclaveWithVariables(Conclave):
+    # The cases look for names and paths in what the operator is told, and JSON would escape them.
+    log_format = "text"
+
     def __init__(self, folder, variables):
         super().__init__(folder)
         self.variables = variables

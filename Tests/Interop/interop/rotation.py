@@ -30,7 +30,7 @@ from .secure_ensemble import (
     log_in,
 )
 
-STORES = ("new client connections use the changed stores", "new quorum connections use the changed stores")
+STORES = ('"certificateReloaded".*client', '"certificateReloaded".*quorum')
 
 
 class Site(SecureEnsemble):

@@ -70,7 +70,7 @@ def standstill(seconds):
             def memory():
                 return {id_: ensemble[id_].resident_kilobytes() >> 10 for id_ in (4, leader)}
             before, peak, line = memory(), memory(), []
-            mark = ensemble.mark(4)
+            sent = ensemble.snapshots_sent()
             with open(held, "w"):
                 begin = time.monotonic()
             while time.monotonic() - begin < seconds:
@@ -90,7 +90,8 @@ def standstill(seconds):
             ensemble.agree()
             after = memory()
             text = (f"observer/leader MiB every 5 s: {' '.join(line)}; after {after[4]}/{after[leader]}; "
-                    f"{written >> 20} MiB written; level again after {caught_up:.1f} s by {ensemble.method(4, mark)}")
+                    f"{written >> 20} MiB written; level again after {caught_up:.1f} s "
+                    f"and {ensemble.snapshots_sent() - sent} snapshots")
             for id_ in (4, leader):
                 expect(peak[id_] - before[id_] < LIMIT_MEGABYTES, f"server {id_} grew too much: {text}")
             return text

@@ -40,10 +40,16 @@ struct JobToolTests {
         }
     }
 
-    /// What starts a program in namespaces of its own, in which `/proc` is empty, or tells of the processes outside.
+    /// Replaces `/proc` by a folder that describes no process. Dispatch's thread pool traps if it cannot open
+    /// `/proc/TID/stat` for one of its threads, so the folder has an empty entry for each id that comes next.
+    private static let hideProcesses =
+        "mount -t tmpfs none /proc && mkdir -p $(seq -f /proc/%.0f/stat $$ $(($$ + 5000)); seq -f /proc/%.0f/stat 5000)"
+    private static let claimOuterNamespace = "mkdir /proc/self && echo 'NSpid: 4711 1' > /proc/self/status"
+
+    /// Commands that start a program with a `/proc` that is empty, or that belongs to another PID namespace.
     private static let strangeSystems = [
-        ["unshare", "-Urm", "sh", "-c", "mount -t tmpfs none /proc && exec \"$@\"", "sh"],
-        ["unshare", "-Urpf"],
+        ["unshare", "-Urm", "sh", "-c", "\(hideProcesses) && exec \"$@\"", "sh"],
+        ["unshare", "-Urmpf", "sh", "-c", "\(hideProcesses) && \(claimOuterNamespace) && exec \"$@\"", "sh"],
     ]
 
     private static func hasNamespaces() async -> Bool {

@@ -65,6 +65,10 @@ struct LocalLine {
     private var entries: [Seat: Entry] = [:]
     private var last: Seat?
     private var connection: UInt32 = 0
+    /// The contenders that have passed the lock on before the servers answered their deletes.
+    private var unansweredDeletes: Set<Seat> = []
+    /// One of those deletes has failed, so a released node may still stand before the contenders of this line.
+    private var hasFailedDelete = false
 
     var count: Int { entries.count }
 
@@ -73,7 +77,7 @@ struct LocalLine {
     /// To be called before every other event.
     mutating func connected(by number: UInt32) {
         guard number != connection else { return }
-        connection = number
+        (connection, unansweredDeletes, hasFailedDelete) = (number, [], false)
         entries = entries.mapValues { entry in
             var entry = entry
             (entry.link, entry.isFresh, entry.isBehindReaders) = (.unknown, false, false)
@@ -142,16 +146,22 @@ struct LocalLine {
         return entries[next]?.role.isShared == true ? next : nil
     }
 
+    /// After ``Leaving/sent``, a second call reports the outcome of the delete.
+    ///
     /// - Parameter isWatched: whether its node has a watch that has seen nothing.
     /// - Returns: who is to be woken.
     mutating func left(_ seat: Seat, _ how: Leaving, isWatched: Bool) -> Seat? {
-        guard let entry = entries.removeValue(forKey: seat) else { return nil }
+        guard let entry = entries.removeValue(forKey: seat) else {
+            if unansweredDeletes.remove(seat) != nil, how != .deleted { hasFailedDelete = true }
+            return nil
+        }
         if let previous = entry.previous { entries[previous]?.next = entry.next }
         guard let next = entry.next, let link = entries[next]?.link else {
             last = entry.previous
             return nil
         }
         entries[next]?.previous = entry.previous
+        if how == .sent { unansweredDeletes.insert(seat) }
         switch (link, how) {
         case (.own, .sent), (.own, .deleted), (.ownByNumber, .deleted): entries[next]?.link = entry.link
         case (.ownByNumber, .sent): entries[next]?.link = isWatched ? entry.link : .unknown
@@ -176,7 +186,11 @@ struct LocalLine {
     }
 
     /// Whether a contender is the first, and the next node may be another session's: then only the servers can tell that one.
+    ///
+    /// A receipt asserts that no earlier node exists. A server may throttle a delete and still perform the next request,
+    /// so no receipt is given until every earlier delete has succeeded.
     func owesReceipt(_ seat: Seat) -> Bool {
+        guard unansweredDeletes.isEmpty, !hasFailedDelete else { return false }
         guard let entry = entries[seat], entry.link == .nobody else { return false }
         let link = entry.next.flatMap { entries[$0]?.link }
         return link != .own && link != .ownByNumber

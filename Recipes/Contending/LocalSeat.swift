@@ -110,9 +110,9 @@ final class LocalSeat: Sendable {
         change { line, sitters in line.granted(seat, asFirstOn: connection).flatMap { sitters[$0] } }?.wake()
     }
 
-    /// Only the first call counts.
+    /// Only the first call counts, except that `.sent` is followed by the outcome of the delete.
     func leave(_ how: LocalLine.Leaving) {
-        guard !hasLeft.exchange(true, ordering: .relaxed) else { return }
+        guard !hasLeft.logicalOr(how != .sent, ordering: .relaxed).oldValue else { return }
         let sitters = change { line, sitters in
             let own = sitters.removeValue(forKey: seat)
             return (own, next: line.left(seat, how, isWatched: own?.isWatched ?? false).flatMap { sitters[$0] })

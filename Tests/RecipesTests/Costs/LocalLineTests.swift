@@ -105,8 +105,20 @@ struct LocalLineTests {
         _ = model.line.granted(1, asFirstOn: 0)
         #expect(!model.line.owesReceipt(1))
         #expect(model.line.left(1, .sent, isWatched: true) == 2)
+        _ = model.line.left(1, .deleted, isWatched: false)
         #expect(model.line.owesReceipt(2))
         model.line.connected(by: 1)
         #expect(!model.line.owesReceipt(2))
+    }
+
+    @Test("A holder gives a receipt only after its predecessor's delete has succeeded", arguments: [true, false])
+    func unansweredDelete(succeeds: Bool) {
+        var model = Model()
+        for _ in 1...2 { model.create(isOwn: true, isShared: false) }
+        _ = model.line.granted(1, asFirstOn: 0)
+        _ = model.line.left(1, .sent, isWatched: true)
+        #expect(model.line.turn(of: 2) { _ in true } == .free && !model.line.owesReceipt(2))
+        _ = model.line.left(1, succeeds ? .deleted : .unknown, isWatched: false)
+        #expect(model.line.owesReceipt(2) == succeeds)
     }
 }

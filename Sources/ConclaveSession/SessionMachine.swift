@@ -74,7 +74,7 @@ package struct SessionMachine: Sendable {
         self.servers = ServerSelector(servers.hosts, seed: seed)
         identity = options.resumed ?? .none
         hasSeenQuorum = options.resumed != nil
-        keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds)
+        keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds, pingsOften: options.pingsOften)
         hold = HoldWindow(marginMilliseconds: options.holdMarginMilliseconds)
         journal = SessionJournal(isKept: options.tellsEvents, session: options.resumed?.session ?? .none)
         requests = RequestPipeline(options)

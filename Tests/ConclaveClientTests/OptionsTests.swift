@@ -33,6 +33,7 @@ struct OptionsTests {
             resume: SessionTicket(session: .none, password: []), instruments: ClientRecorder())
         // Released initialisers keep their signatures.
         options.sessionFile = "/run/shop/session"
+        options.pingsOften = true
         let (plain, chosen) = (Mirror(reflecting: Options()), Mirror(reflecting: options))
         #expect(plain.children.count == chosen.children.count)
         for (one, other) in zip(plain.children, chosen.children) {

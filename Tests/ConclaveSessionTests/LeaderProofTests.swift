@@ -32,18 +32,20 @@ import Testing
         }
     }
 
-    @Test("A stream of refused writes neither delays the pings nor multiplies them")
-    func pings() throws {
+    @Test(
+        "A stream of refused or unanswered writes neither delays the pings nor multiplies them",
+        arguments: [true, false])
+    func pings(areAnswered: Bool) throws {
         var talk = try established()
         var pingTimes: [Int64] = []
         for _ in 0..<120 {
             try talk.submit(Self.delete)
             talk.pass(50)
-            for sent in talk.requests() {
+            for sent in talk.requests() where areAnswered || sent.request == .ping {
                 if sent.request == .ping { pingTimes.append(talk.time) }
                 talk.refuse(sent.xid, sent.request == .ping ? .ok : .invalidACL)
             }
         }
-        #expect(pingTimes == [1_100, 3_100, 5_100])
+        #expect(pingTimes == [3_000, 5_000, 7_000])
     }
 }

@@ -58,7 +58,7 @@ import Testing
         #expect(talk.actions() == [.complete(id, .refused(.badArguments))])
     }
 
-    @Test("A refused write proves nothing: the hold does not grow, and a ping goes out at once")
+    @Test("A refused write proves nothing: the hold does not grow, and the next ping is not postponed")
     func holdNotProven() throws {
         var talk = try Conversation()
         talk.establish()
@@ -68,8 +68,7 @@ import Testing
         _ = talk.requests()
         talk.refuse(1, SizeRefusal(bytes: 200_113, limit: 100_000))
         #expect(talk.machine.validUntil == validUntil)
-        #expect(talk.machine.nextDeadline <= talk.now)
-        talk.pass(0)
+        talk.pass(1_000)
         #expect(talk.requests().map(\.request) == [.ping])
     }
 

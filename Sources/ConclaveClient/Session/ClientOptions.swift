@@ -42,6 +42,8 @@ extension ZooKeeperClient {
         /// No margin covers an Apache follower that is cut off from its leader: it answers for up to `syncLimit` ticks more,
         /// with the defaults as long as a session lasts. Use fencing tokens.
         public var holdMargin: Duration?
+        /// See `SessionOptions.pingsOften`.
+        package var pingsOften = false
         /// The longest request that is sent, as the servers' `jute.maxbuffer`; at most 1 GiB. Default 1,048,575 bytes.
         ///
         /// A longer one throws `badArguments` with both numbers, as does one that is too long for the server. Nothing else on
@@ -181,6 +183,7 @@ extension ZooKeeperClient {
                 throw Self.problem("a credential of \(credential.secret.count) bytes; maximumFrameBytes is \(limit)")
             }
             options.resumed = resume.map { SessionIdentity(session: $0.session, password: $0.password) }
+            options.pingsOften = pingsOften
             options.tellsEvents = instruments != nil
             return options
         }

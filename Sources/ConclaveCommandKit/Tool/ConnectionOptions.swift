@@ -46,6 +46,7 @@ package enum ConnectionOptions {
         _ arguments: Arguments, _ context: ToolContext
     ) throws(UsageError) -> ZooKeeperClient.Options {
         var options = ZooKeeperClient.Options()
+        options.pingsOften = true
         options.sessionTimeout = try arguments.duration(sessionTimeout) ?? .seconds(10)
         options.connectTimeout = try arguments.duration(connectTimeout) ?? .seconds(5)
         let credentials = (context.environment["CONCLAVE_AUTH"].map { [$0] } ?? []) + arguments.texts(auth)

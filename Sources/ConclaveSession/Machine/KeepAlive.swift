@@ -12,18 +12,19 @@ struct KeepAlive: Sendable {
     /// When the unanswered pings were sent.
     private var pings: [Instant] = []
     private var confirmation = Confirmation.none
+    /// When the last ping was sent, or the last write whose answer has proven the session.
     private var lastProofSentAt = Instant.start
-    /// When the last ping of this connection was sent.
-    private var lastPingAt: Instant?
-    /// Whether a write has failed to prove the session since then.
-    private var owesPing = false
+    private let pingsOften: Bool
     private var lastReceivedAt = Instant.start
     /// When an established connection last brought something.
     private(set) var lastHeardAt = Instant.start
     /// When the search for a server began: at the start, or with the loss of a connection.
     private(set) var searchBegan = Instant.start
 
-    init(timeoutMilliseconds: Int32) { self.timeoutMilliseconds = timeoutMilliseconds }
+    /// - Parameter pingsOften: see ``SessionOptions/pingsOften``.
+    init(timeoutMilliseconds: Int32, pingsOften: Bool = false) {
+        (self.timeoutMilliseconds, self.pingsOften) = (timeoutMilliseconds, pingsOften)
+    }
 
     /// After so long without a byte the connection is given up: two thirds of the timeout, so that a third is left to
     /// find another server.
@@ -33,7 +34,8 @@ struct KeepAlive: Sendable {
     /// a second, at the latest after ten seconds.
     private var pingMilliseconds: Int64 {
         let third = Int64(timeoutMilliseconds) / 3
-        return min(third <= 1_000 ? max(third, 1) : max(third - 1_000, 1_000), 10_000)
+        let wanted = pingsOften ? Int64(timeoutMilliseconds) / 10 : third - 1_000
+        return min(third <= 1_000 ? max(third, 1) : max(wanted, 1_000), 10_000)
     }
 
     /// After so long without contact a session is taken for expired although no server said so: the server's own limit
@@ -47,8 +49,7 @@ struct KeepAlive: Sendable {
 
     var pingDeadline: Instant {
         guard pings.count < Self.pingLimit else { return .distantFuture }
-        guard owesPing else { return lastProofSentAt.advanced(byMilliseconds: pingMilliseconds) }
-        return lastPingAt?.advanced(byMilliseconds: pingMilliseconds) ?? lastProofSentAt
+        return lastProofSentAt.advanced(byMilliseconds: pingMilliseconds)
     }
 
     var awaitsPing: Bool { !pings.isEmpty }
@@ -57,7 +58,6 @@ struct KeepAlive: Sendable {
 
     mutating func established(wantsConfirmation: Bool, now: Instant) {
         (lastReceivedAt, lastHeardAt, lastProofSentAt) = (now, now, now)
-        (lastPingAt, owesPing) = (nil, false)
         confirmation = wantsConfirmation ? .wanted : .none
     }
 
@@ -68,19 +68,16 @@ struct KeepAlive: Sendable {
 
     /// A ping or a write goes out. Only now does it matter what its answer means. Nothing is asked earlier: some servers end
     /// the session of a client that asks before it has proven who it is.
-    mutating func sentProof(now: Instant) {
-        lastProofSentAt = now
-        if confirmation == .wanted { confirmation = .due }
-    }
+    mutating func sentProof() { if confirmation == .wanted { confirmation = .due } }
 
-    /// The leader may not have heard of a write. No write postpones the next ping now, because a stream of refused
-    /// writes would otherwise leave the session without any proof.
-    mutating func proofRefused() { owesPing = true }
+    /// A write postpones the next ping only once its answer has proven the session. A stream of writes that are refused,
+    /// or that wait for a slow disk, would otherwise leave the session without any proof.
+    mutating func writeProved(sentAt: Instant) { lastProofSentAt = max(lastProofSentAt, sentAt) }
 
     mutating func sentPing(now: Instant) {
         pings.append(now)
-        (lastPingAt, owesPing) = (now, false)
-        sentProof(now: now)
+        lastProofSentAt = now
+        sentProof()
     }
 
     /// - Returns: when the ping was sent; `nil` if none was.

@@ -107,12 +107,10 @@ extension SessionMachine {
         saw(header.zxid)
         hasBeenAnswered = true
         hangs.answered(sentAt: request.sentAt, now: now)
-        if request.operation.reachesLeader {
-            if !isReadOnly, LeaderProof.isGiven(by: header, reader, to: request.operation) {
-                hold.answered(sentAt: request.sentAt, now: now)
-            } else {
-                keepAlive.proofRefused()
-            }
+        if request.operation.reachesLeader, !isReadOnly, LeaderProof.isGiven(by: header, reader, to: request.operation)
+        {
+            hold.answered(sentAt: request.sentAt, now: now)
+            keepAlive.writeProved(sentAt: request.sentAt)
         }
         if header.error == .badArguments, let refusal = SizeRefusal(header, reader) {
             return refused(request, refusal, now: now)

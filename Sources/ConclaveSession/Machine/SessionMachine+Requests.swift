@@ -131,7 +131,7 @@ extension SessionMachine {
 
     mutating func noteSent(_ operation: OperationCode, _ interest: WatchInterest?, now: Instant) {
         if let interest { watches.expect(interest) }
-        if operation.reachesLeader { keepAlive.sentProof(now: now) }
+        if operation.reachesLeader { keepAlive.sentProof() }
     }
 
     /// Tells the server that nobody listens any more. Without a connection there is nothing to remove.

@@ -34,6 +34,9 @@ package struct SessionOptions: Sendable {
     package var resumed: SessionIdentity?
     /// Whether somebody asks for ``SessionMachine/takeEvents(now:)``.
     package var tellsEvents = false
+    /// Whether to ping after a tenth of the timeout instead of about a quarter. The tool's jobs are stopped well before
+    /// the hold window closes, and a more recent proof gives that time back to a slow failover.
+    package var pingsOften = false
 
     package init() {}
 }

@@ -10,19 +10,19 @@ import Testing
     @Test("no promise of a recipe is broken under faults", arguments: FaultProfile.all.map(\.name))
     func promises(_ name: String) throws {
         let profile = try #require(FaultProfile.named(name))
-        let report = RecipeSweep.recipes(profile, safetyMilliseconds: 1_500).run(1...1)
+        let report = RecipeSweep.recipes(profile, safetyMilliseconds: 1_500).run(1...2)
         for failure in report.failures {
             let seed = failure.options.seed
             Issue.record(
                 "\(failure.violation.map { "\($0)" } ?? ""); simulate --recipes all --replay \(seed) --profile \(name)")
         }
-        // Whatever the seed has chosen, something must have come of it.
+        // Whatever the seeds have chosen, something must have come of it.
         let fruits = [
             "grants", "additions", "revisions", "snapshots", "nodes copied", "commands given", "items put", "passages",
             "gates and latches", "pictures", "due times run", "changes committed", "changes aborted",
             "ids", "states acknowledged", "upgrades", "members called gone", "workers", "waits at broken barriers",
         ]
-        #expect(fruits.contains { report.tallies[$0, default: 0] > 0 })
+        #expect(fruits.contains { report.tallies[$0, default: 0] > 0 }, "\(report.tallies)")
     }
 
     @Test("recipes go on with the next session of their client, and keep their promises")

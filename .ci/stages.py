@@ -31,6 +31,7 @@ SWEEPS = {
     "--limits --profile faults": 50,
     "--moves": 10,
     "--profile physics": 1000,
+    "--specification --profile slow-disks": 500,
     "--recipes --profile faults": 100,
     "--recipes subtreeMirror --profile faults": 20,
     "--services": 125,

@@ -40,12 +40,29 @@ package protocol Disk {
     mutating func truncate(_ file: File, to size: Int64) throws(DiskError)
     /// Makes sure that everything written to a file survives a crash. Never called again after it failed.
     mutating func synchronize(_ file: File) throws(DiskError)
+    /// Syncs several files and folders at the same time, so that a slow disk delays the caller only once. After a crash
+    /// during the call, any subset of them may have been synced.
+    mutating func synchronize(files: [File], directories: [String]) throws(DiskError)
 
     /// Gives a file another name, replacing what bore it.
     mutating func rename(_ path: String, to newPath: String) throws(DiskError)
     mutating func remove(_ path: String) throws(DiskError)
     /// Whether a file or folder of that name exists.
     mutating func exists(_ path: String) throws(DiskError) -> Bool
+    /// The space of the file system that holds a folder; `nil` if it is not known.
+    func space(in directory: String) -> DiskSpace?
+}
+
+package typealias DiskSpace = (freeBytes: Int64, totalBytes: Int64)
+
+extension Disk {
+    /// Syncs one after the other, which is as safe and only slower.
+    package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
+        for file in files { try synchronize(file) }
+        for directory in directories { try synchronizeDirectory(directory) }
+    }
+
+    package func space(in directory: String) -> DiskSpace? { nil }
 }
 
 /// A disk did not do what it was asked to do.

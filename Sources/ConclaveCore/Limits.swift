@@ -53,7 +53,7 @@ package enum Limits {
     package static let writesInFlight = Limit(
         "writes of a server's clients that wait for their commit", 33_554_432, .bytes,
         beyond:
-            "A connection with more than 1 MiB of them is not read past its next write until one is answered.",
+            "Clients with unanswered requests wait. The server reads 2 MiB ahead on each connection, and answers the pings in it.",
         reason: "Backpressure for large writes and slow disks. `globalOutstandingLimit` bounds their number.")
 
     package static let identities = Limit(

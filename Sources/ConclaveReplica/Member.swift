@@ -8,6 +8,8 @@ import ConclaveWire
 struct Member: Sendable {
     /// A server that has found a wrong digest at its start lets others lead that start with it.
     private static let doubtMilliseconds: Int64 = 2_000
+    /// A client with the default session gives up a connection attempt a little later than this.
+    private static let longestClientWaitMilliseconds: Int64 = 3_000
 
     let options: EnsembleOptions
     /// When the event happened that is being dealt with.
@@ -20,6 +22,7 @@ struct Member: Sendable {
     var snapshots: Snapshotter
     var elector: Elector
     var candidacy: Candidacy
+    var health = LeaderHealth()
     var earlyLinks = EarlyLinks()
     var lineage = Lineage()
     private(set) var membership: Membership
@@ -88,7 +91,8 @@ struct Member: Sendable {
     /// Source: ClientProtocol.md, section 12.
     mutating func serveReadOnly() {
         // Whoever has decided serves everything soon.
-        guard candidacy.decision == nil, !isHealing, !lineage.isWrong, lineage.alarm.rival == nil else { return }
+        guard candidacy.decision == nil, !isHealing, !lineage.isWrong, lineage.alarm.rival == nil, !lineage.isSuperseded
+        else { return }
         serve(as: .readOnly, in: nil)
         actions.log(.warning, "serves read-only: there is no leader")
         actions.append(.roleChanged(.readOnly))
@@ -113,23 +117,6 @@ struct Member: Sendable {
         storage.isAtRest && !snapshots.isRunning && !snapshots.replacesHistory && !server.pipeline.hasProposals
     }
 
-    /// Since when a write waits for its sync. Epochs count only where the disk is watched as closely as everything else.
-    var diskWaitsSince: Instant? {
-        guard options.leaderTimeoutMilliseconds > 0, let step = storage.writesSince else {
-            return storage.backlog.waitsSince
-        }
-        return min(step, storage.backlog.waitsSince ?? step)
-    }
-
-    /// When an elected server has waited too long for its disk.
-    var stallDeadline: Instant {
-        diskWaitsSince?.advanced(byMilliseconds: candidacy.patienceMilliseconds) ?? .distantFuture
-    }
-
-    func diskStall(since: Instant?) -> String {
-        "disk stall: a write has waited \(now.milliseconds(since: since ?? now)) ms for its sync"
-    }
-
     mutating func append(_ proposal: Proposal, isReplicated: Bool = true) {
         log.append(proposal, isReplicated: isReplicated)
         snapshots.logged(bytes: proposal.byteCount)
@@ -143,9 +130,13 @@ struct Member: Sendable {
     }
 
     /// The history is a leader's, or this server's as a leader.
-    mutating func adoptEpoch(_ epoch: Int64) {
+    /// - Parameter trail: what this server will store when it begins to serve in the epoch.
+    mutating func adoptEpoch(_ epoch: Int64, trail: EpochTrail?) {
         noteCompany(in: epoch)
-        storage.add(.saveCurrentEpoch(epoch))
+        storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(lineage.changedRecord)))
+        // The server is two syncs away from serving. A client that is turned away now could back off for longer.
+        let wait = min(4 * storage.slowestSyncMilliseconds, Self.longestClientWaitMilliseconds)
+        server.handshake.expectLeader(withinMilliseconds: wait, now: now)
     }
 
     /// Memory that is ahead of the disk belongs to a history that the disk is yet to get.
@@ -237,7 +228,17 @@ struct Member: Sendable {
     }
 
     /// For a leader, or a follower that serves observers.
-    mutating func makeNaming() -> HistoryNaming? { elector.greeting == nil ? nil : lineage.naming(digest: digest) }
+    mutating func makeNaming() -> HistoryNaming? {
+        guard elector.greeting != nil else { return nil }
+        var naming = lineage.naming(digest: digest)
+        // A voter with the same last transaction has the same history. If a quorum has lost the id, it gets that voter's
+        // id back, even if the voter's ACKEPOCH comes too late.
+        let (last, greetings) = (log.lastWrite, membership.otherVoters.compactMap(elector.greeting(of:)))
+        if last.time != nil, let id = greetings.first(where: { $0.id != nil && $0.lastWrite == last })?.id {
+            naming.spare = id
+        }
+        return naming
+    }
 
     /// Remembers how far the history is committed, on the disk now and then.
     mutating func noteCommitted(onDisk: Bool = true) {
@@ -261,10 +262,17 @@ struct Member: Sendable {
     /// Whether a server of another history keeps this one from a leader.
     func isHindered(by other: ServerID) -> Bool { !server.role.hasQuorum && membership.otherVoters.contains(other) }
 
-    mutating func met(_ id: HistoryID, of other: ServerID) {
-        if let event = lineage.met(id, of: other, isInTheWay: isHindered(by: other), now: now) {
+    /// - Returns: whether the other history has replaced this server's, so that it must stop serving.
+    @discardableResult
+    mutating func met(_ id: HistoryID, of other: ServerID) -> Bool {
+        let greeting = elector.greeting(of: other)
+        let rival = RivalAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
+        if let event = lineage.met(rival, isInTheWay: isHindered(by: other), own: log.lastWrite, now: now) {
             actions.append(.log(event))
         }
+        guard let own = lineage.claim.settledID, greeting?.ancestors.contains(own) == true else { return false }
+        updateLineage { $0.supersede(by: rival) }
+        return true
     }
 
     // MARK: Healing
@@ -276,6 +284,7 @@ struct Member: Sendable {
     mutating func assess(_ data: MemberData) {
         lineage = Lineage(data, last: log.lastLogged, others: membership.otherVoters)
         elector.greeting = lineage.greeting
+        log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
         if data.lineage.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.doubtMilliseconds))
         }

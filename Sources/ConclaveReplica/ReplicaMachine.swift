@@ -124,6 +124,7 @@ package struct ReplicaMachine: Sendable {
         member.advance(to: moment)
         let now = member.now
         if port == .election {
+            member.elector.report(member.delays, lastWrite: member.log.lastWrite)
             member.elector.received(bytes, on: link, now: now)
         } else {
             role.asLeader { $0.hub.machine.received(bytes, on: link, now: now) }
@@ -135,9 +136,7 @@ package struct ReplicaMachine: Sendable {
 
     /// To be called before a tick, where the system tells for how long the thread has waited for a processor.
     package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
-        // If a change of the leader has not helped, the next one will not.
-        guard role.phase == .leading, !member.elector.monitor.hasAnybodyStarved(now: now) else { return }
-        role.asLeader { $0.hub.machine.weighProcessor(now: now, waitedMilliseconds) }
+        member.health.processor.sample(everyMilliseconds: member.options.beatMilliseconds, now: now, waitedMilliseconds)
     }
 
     /// Everything up to the receipt's zxid survives a crash.
@@ -178,7 +177,8 @@ package struct ReplicaMachine: Sendable {
         case .learning(let box): return min(deadline, box.value.nextDeadline(member))
         case .looking(let readOnlyAt):
             if member.isHealing { deadline = min(deadline, member.healing.nextDeadline) }
-            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextCall, electedStallDeadline)
+            if member.candidacy.isElected { deadline = min(deadline, member.healthDeadline) }
+            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextCall)
         case .standalone, .settling, .stopped: return deadline
         }
     }
@@ -255,11 +255,12 @@ package struct ReplicaMachine: Sendable {
         case .heardEverybody: member.healed("has heard the last zxid of all other voters")
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
-            member.met(id, of: server)
+            guard member.met(id, of: server), !member.storage.isStopping else { break }
+            leave("serves no longer: the history of server \(server) has replaced the history of this server")
         case .repair(let message, let server): member.received(message, from: server)
         case .lookingSeen(let server):
-            let roundTrip = member.elector.roundTripMilliseconds
-            role.asLeader { $0.hub.machine.voterIsLooking(server, roundTripMilliseconds: roundTrip, now: now) }
+            let delay = 3 * member.elector.roundTripMilliseconds + member.diskAllowanceMilliseconds
+            role.asLeader { $0.hub.machine.voterIsLooking(server, delayMilliseconds: delay, now: now) }
         case .leaderLooking(let isLate): role.asLearner { $0.machine.leaderIsLooking(isLate: isLate) }
         case .log(let event): member.actions.append(.log(event))
         }
@@ -320,10 +321,12 @@ package struct ReplicaMachine: Sendable {
 
     private mutating func stored(_ report: StorageReport) {
         let now = member.now
-        if report.endsStep { member.storage.stepDone() }
+        if report.endsStep { member.storage.stepDone(now: now) }
         switch report {
-        case .appended(let receipt, let isSnapshotDue, let replay):
-            member.snapshots.synced(replay: replay, isDue: isSnapshotDue, treeBytes: member.server.tree.snapshotBytes)
+        case .appended(let receipt, let isSnapshotDue, let replay, let space):
+            let treeBytes = member.server.tree.snapshotBytes
+            if let space { member.snapshots.logSize.measured(space, treeBytes: treeBytes, now: now, &member.actions) }
+            member.snapshots.synced(replay: replay, isDue: isSnapshotDue, treeBytes: treeBytes)
             synced(receipt)
         case .acceptedEpochSaved(let epoch):
             member.log.acceptedEpoch = epoch
@@ -416,7 +419,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func seekRole() -> Bool {
         if role.phase == .settling, !member.storage.changesHistory {
             settle()
-        } else if role.phase != .looking || !member.storage.isIdle {
+        } else if role.phase != .looking || !member.storage.isIdle || member.lineage.isSuperseded {
             return false
         } else if let (leader, state) = member.candidacy.takeDecision(now: member.now) {
             endReadOnly()
@@ -441,7 +444,8 @@ package struct ReplicaMachine: Sendable {
     /// says so: a wrong word costs time and nothing else.
     private mutating func settle() {
         if exchange(&member.log.mustReload, with: false) { return member.storage.add(.reload(cuttingTo: nil)) }
-        guard let next = member.candidacy.designated.take(), !member.isHealing else { return beginLooking() }
+        let next = member.candidacy.designated.take()
+        guard let next, !member.isHealing, !member.lineage.isSuperseded else { return beginLooking() }
         role = .looking(readOnlyAt: nil)
         member.elector.designate(
             leader: next, zxid: member.log.lastLogged, peerEpoch: member.log.currentEpoch, now: member.now)
@@ -456,19 +460,12 @@ package struct ReplicaMachine: Sendable {
     private mutating func look() {
         let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
         role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
-        let (lostLeader, standsAside) = member.candidacy.enterElection(
-            isDiskSlow: now >= member.stallDeadline, now: now)
+        guard !member.lineage.isSuperseded else { return member.elector.stopVoting() }
+        let (lostLeader, standsAside) = member.candidacy.enterElection(isDiskSlow: member.isTooSlowToLead, now: now)
+        member.elector.report(member.delays, lastWrite: member.log.lastWrite)
         member.elector.start(
             zxid: member.log.lastLogged, currentEpoch: member.log.currentEpoch, lostLeader: lostLeader,
             standsAside: standsAside, now: now)
-    }
-
-    /// When a server that was elected gives way, because its disk keeps it from beginning.
-    private var electedStallDeadline: Instant {
-        guard member.candidacy.decision?.state == .leading,
-            member.storage.backlog.waitsSince != nil || member.elector.machine.isDispensable
-        else { return .distantFuture }
-        return member.stallDeadline
     }
 
     private mutating func tickLooking() {
@@ -477,16 +474,14 @@ package struct ReplicaMachine: Sendable {
             role = .looking(readOnlyAt: nil)
             member.serveReadOnly()
         }
-        if now >= electedStallDeadline {
-            member.candidacy.gaveWay(roundTripMilliseconds: member.elector.roundTripMilliseconds, now: now)
-            member.actions.log(
-                .warning, "does not lead although it was elected: " + member.diskStall(since: member.diskWaitsSince))
+        if member.candidacy.isElected, let reason = member.checkHealth() {
+            member.actions.log(.warning, "does not lead although it was elected: " + reason)
             member.earlyLinks.close(&member.actions)
             look()
             member.candidacy.ended(now: now)
         }
         if member.tickHealing() { return role = .settling }
-        if let alert = member.lineage.alert(now: now) { member.actions.append(.log(alert)) }
+        if let alert = member.lineage.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
     }
 
     /// Clients must find out where they are served from now on.

@@ -15,11 +15,10 @@ import ConclaveWire
 /// answered or shown to a reader before it is committed.
 package struct ServerMachine: Sendable {
     private(set) var connections: ConnectionTable
-    private(set) var handshake: Handshake
+    var handshake: Handshake
     private(set) var sessions: SessionTracker
     private(set) var pipeline: CommitPipeline
     private var authenticator: Authenticator
-    private let intake: RequestIntake
     private var filter: RequestFilter
     private var reader: ReadProcessor
     private(set) var forwarder = RequestForwarder()
@@ -39,7 +38,6 @@ package struct ServerMachine: Sendable {
         sessions = SessionTracker(options, wall: moment.wall)
         pipeline = CommitPipeline(tree, options, wall: moment.wall)
         authenticator = Authenticator(options)
-        intake = RequestIntake(options)
         filter = RequestFilter(options)
         reader = ReadProcessor(options)
         served = (.zero, .zero)
@@ -50,7 +48,10 @@ package struct ServerMachine: Sendable {
     var tree: DataTree { @inline(__always) _read { yield pipeline.tree } }
     var role: ServingRole { sessions.role }
     private var now: Instant { connections.now }
-    private var inProgress: Int { pipeline.count + forwarder.count }
+    private var load: ServerLoad {
+        options.backPressure.load(
+            requests: pipeline.count + forwarder.count, bytes: pipeline.requestBytes + forwarder.requestBytes)
+    }
 
     private mutating func advance(to moment: Moment) {
         connections.now = max(now, moment.now)
@@ -298,24 +299,24 @@ package struct ServerMachine: Sendable {
 
     private mutating func proceed(_ slot: Int) {
         process(slot)
-        if connections.mayProceed(slot, inProgress: inProgress) { connections.resume(slot) }
+        if connections.mayProceed(slot, under: load) { connections.resume(slot) }
     }
 
     /// Gives every paused connection one chance.
     private mutating func resumePaused() {
         for _ in 0..<connections.pausedCount {
-            if let slot = connections.resumeOldest(inProgress: inProgress) { process(slot) }
+            if let slot = connections.resumeOldest(under: load) { process(slot) }
         }
     }
 
     /// Works through the frames that a connection has sent, as far as limits allow.
     private mutating func process(_ slot: Int) {
         defer { connections.endRun(slot) }
-        while connections.mayProceed(slot, inProgress: inProgress)
+        while connections.mayProceed(slot, under: load)
             || !connections[slot].isReadingPaused && handshake.word(on: slot, connections) != nil
         {
             switch connections[slot].phase {
-            case .established(let session): guard takeRequest(slot, session) else { return }
+            case .established(let id): guard takeRequest(slot, id) || connections[slot].delay != .none else { return }
             case .fresh:
                 guard let request = handshake.accept(on: slot, as: role, &connections) else { return }
                 if request.session == .none {
@@ -327,15 +328,20 @@ package struct ServerMachine: Sendable {
             case .closing: return
             }
         }
-        connections.hold(slot, inProgress: inProgress)
+        guard let session = connections.hold(slot, under: load) else { return }
+        while let request = RequestIntake.nextHeldPing(on: slot, of: session, &connections) {
+            touch(session, timeoutMilliseconds: connections[slot].sessionTimeoutMilliseconds)
+            if request.operation == .ping {
+                dispatch(request, ByteReader([]))
+            } else {
+                connections.fail(request, .noNode)
+            }
+        }
     }
 
     /// - Returns: whether there was one.
     private mutating func takeRequest(_ slot: Int, _ session: SessionID) -> Bool {
-        let waiting = pipeline.requestBytes + forwarder.requestBytes
-        guard
-            let (request, body, bytes) = intake.next(
-                on: slot, of: session, in: pipeline.tree, bytesInProgress: waiting, &connections)
+        guard let (request, body, bytes) = RequestIntake.next(on: slot, of: session, in: pipeline.tree, &connections)
         else { return false }
         if request.operation != .auth, request.operation != .sasl, connections[slot].credentials.isAdmitted,
             connections.isTouchDue(slot)
@@ -357,6 +363,7 @@ package struct ServerMachine: Sendable {
         case .sync: if case .sync(let path)? = request.decode(body) { return sync(request, path, body) }
         // The leader knows an upgraded session only after the transaction that makes it.
         case .ping where role.asksAboutSessions && !sessions.local.isUpgrading(request.session): return ping(request)
+        case .ping where role == .standalone && request.xid == ReservedXid.ping: return read(request, body)
         case .deleteContainer:
             return role.isLearning ? connections.refuse(request, .badArguments) : write(request, body)
         case let operation where operation.isWrite:
@@ -397,7 +404,7 @@ package struct ServerMachine: Sendable {
         } else if let size = pipeline.propose(request, body, identities) {
             filter.logOversize(size, of: connections[request.slot].peer, &connections)
         }
-        connections.beginWrite(request, bytes: body.remaining)
+        connections.beginWrite(request)
         if options.access.audits { authenticator.audit.began(request.decode(body), on: connections[request.slot]) }
     }
 
@@ -469,7 +476,7 @@ package struct ServerMachine: Sendable {
         if options.access.audits {
             authenticator.audit.ended(on: request.connection, with: proposal.transaction.change)
         }
-        guard connections.endWrite(request, bytes: write.bytes) else { return }
+        guard connections.endWrite(request) else { return }
         // The leader knows the session elsewhere: only a new connection tells it where the client is (ZOOKEEPER-710).
         if proposal.failure == .sessionMoved { return connections.close(request.slot, .sessionMoved(request.session)) }
         metrics.updates.record(from: request.received, to: now)

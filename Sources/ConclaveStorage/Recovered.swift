@@ -14,6 +14,8 @@ struct NoTarget: RecoveryTarget {
 package struct Recovered: Sendable {
     /// The newest transaction of the history; -1 when the directory is empty and may not be started as a new database.
     package var lastZxid = Zxid(rawValue: -1)
+    /// The time of that transaction, if the snapshot ends with it and a log still holds it.
+    package var snapshotTime: WallTime?
     /// The name of the snapshot it began with; `nil` when there is none.
     package var snapshot: String?
     /// What the snapshot contains; -1 when there is none.

@@ -47,17 +47,27 @@ extension Store {
     }
 
     /// Adopts the history of an epoch, all of which must have been synced before. Certain to survive when this returns.
-    package mutating func setCurrentEpoch(_ epoch: Int64) throws(StorageError) {
+    ///
+    /// The member record is synced at the same time, and so are the files that will be replaced next (``PreparedFiles``).
+    ///
+    /// - Parameter nextHistory: the record that ``save(_:)`` will get if the epoch finds its quorum. It may differ from
+    ///   the stored record only in its trail.
+    package mutating func setCurrentEpoch(_ epoch: Int64, nextHistory: HistoryRecord? = nil) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
-            try record(syncs: true) {
-                $0.current = min($0.current.lowerBound, epoch)...max($0.current.upperBound, epoch)
-            }
+            try record(syncs: false) { [lastZxid] in $0.expect(epoch, after: max(lastZxid, .zero)) }
+            var files = [(FileName.currentEpoch, Self.text(of: epoch))]
+            if member != nil { files.append((FileName.acceptedEpoch, Self.text(of: epoch &+ 1))) }
+            if let nextHistory { files.append((FileName.history, nextHistory.bytes)) }
+            try prepared.prepare(
+                files.map { (directory.snapshotPath($0), $1) },
+                syncing: member == nil ? nil : directory.snapshotPath(FileName.member), &volume)
             try writeEpoch(epoch, FileName.currentEpoch)
             try record(syncs: false) { $0.current = epoch...epoch }
             try takeOver()
             guard isHealing else { return }
-            try forgetConsent()
+            // The consent holds for one loss only.
+            try Decision.acceptLoss.remove(from: directory, &volume)
             try endHealing()
         } catch { throw fail(error) }
     }
@@ -87,6 +97,7 @@ extension Store {
                 .epochs, file: directory.snapshotPath(FileName.currentEpoch),
                 "the current epoch is \(stored), but the newest transaction, \(lastZxid), is of epoch \(logged)")
         }
+        try record(syncs: true) { [lastZxid] in $0.expect(pending, after: lastZxid) }
         try writeEpoch(pending, FileName.currentEpoch)
         return pending
     }
@@ -106,8 +117,11 @@ extension Store {
     }
 
     mutating func writeEpoch(_ epoch: Int64, _ name: String) throws(StorageError) {
-        try volume.publish(Array(String(epoch).utf8), as: name, in: directory.snapshots)
+        try prepared.replace(directory.snapshotPath(name), with: Self.text(of: epoch), &volume)
+        try volume.synchronizeDirectory(directory.snapshots)
     }
+
+    private static func text(of epoch: Int64) -> [UInt8] { Array(String(epoch).utf8) }
 
     /// The decimal number in the first line of a file.
     private mutating func readNumber(_ path: String, _ code: StorageError.Code) throws(StorageError) -> Int64? {

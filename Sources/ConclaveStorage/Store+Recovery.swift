@@ -57,7 +57,7 @@ extension Store {
             if !skipped.isEmpty { skipped.removeAll { zxid in run.contains { $0.header.zxid == zxid } } }
             target.replay(run: run)
         }
-        recovered.lastZxid = replay.end
+        (recovered.lastZxid, recovered.snapshotTime) = (replay.end, replay.end == base.zxid ? replay.baseTime : nil)
         recovered.replayed = replay.replayed
         recovered.warnings += replay.warnings
         if replay.skipped > 0 {
@@ -113,14 +113,13 @@ extension Store {
             throw StorageError(
                 .missing, file: directory.snapshots,
                 "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
-                advice: "Restore the folder; or, to begin empty, remove that file too")
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
         }
         if !options.trustEmptySnapshot, let epoch = try readEpoch(FileName.currentEpoch), epoch > 0 {
             throw StorageError(
                 .missing, file: directory.snapshots,
                 "no snapshot is here, but this server has taken part in epoch \(epoch)",
-                advice: "Restore the folder; or, to "
-                    + "begin empty, remove \(FileName.currentEpoch) and \(FileName.acceptedEpoch)")
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
         }
         if options.autoCreate { return true }
         return try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
@@ -202,7 +201,8 @@ extension Store {
                 "transactions through \(confirmed) were confirmed (\(directory.confirmedPath)), but the history ends with "
                     + "\(end)",
                 advice:
-                    "Restore the newest logs; if they were truncated on purpose, by another server, remove that file"
+                    "Restore the newest logs; or, to go on without them, run: "
+                    + Decision.acceptLoss.command(for: directory)
             )
         }
     }

@@ -13,6 +13,7 @@ package struct Store<D: Disk> {
     let options: StorageOptions
     var state = State.closed
     var log: LogWriter<D>
+    var prepared = PreparedFiles()
     /// Exists from recovery on.
     var mark: ConfirmedMark<D>?
     var snapshot: SnapshotWriter<D>?
@@ -73,6 +74,9 @@ package struct Store<D: Disk> {
     /// How many transactions a start would have to replay now.
     package var transactionsSinceSnapshot: Int { schedule.count }
 
+    /// The space of the volume that holds the logs.
+    package var logSpace: DiskSpace? { volume.disk.space(in: directory.logs) }
+
     /// Writes a batch, syncs it and proves it.
     ///
     /// - Throws: `.misuse` if the batch does not follow what was appended before.
@@ -94,6 +98,8 @@ package struct Store<D: Disk> {
     private mutating func recordJoints(of batch: borrowing LogBatch) throws(StorageError) {
         let first = EpochJoints.Joint(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
         let joints = (batch.firstZxid.counter == 1 ? [first] : []) + batch.joints
+        // Usually the joint was stored together with the epoch.
+        guard !joints.allSatisfy(self.joints.all.contains) else { return }
         try record(syncs: options.forceSync) { for joint in joints { $0.joints.add(joint) } }
     }
 
@@ -103,6 +109,7 @@ package struct Store<D: Disk> {
         try begin(in: .open)
         do throws(StorageError) {
             try log.roll(&volume)
+            try log.synchronizeFolders(&volume)
             try dropUnfinished()
             if let mark {
                 var mark = mark

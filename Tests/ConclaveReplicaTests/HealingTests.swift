@@ -39,7 +39,7 @@ struct HealingTests {
         ring.heal(behind)
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
-        #expect(ring.hasSaid(victim, "touch '/data/conclave.accept-loss'"))
+        #expect(ring.hasSaid(victim, "conclave data accept-loss '/data'"))
 
         ring.heal()
         ring.advance(milliseconds: 5_000)

@@ -49,7 +49,7 @@ struct HistoryQuestionTests {
                 switch order {
                 case .readHistory(let question): questions.append(question.link)
                 case .saveAcceptedEpoch(let epoch): node.handle(.stored(.acceptedEpochSaved(epoch)), at: moment)
-                case .saveCurrentEpoch(let epoch): node.handle(.stored(.currentEpochSaved(epoch)), at: moment)
+                case .saveCurrentEpoch(let epoch, _): node.handle(.stored(.currentEpochSaved(epoch)), at: moment)
                 default: break
                 }
             }

@@ -99,11 +99,11 @@ struct HungLeaderTests {
         #expect(ring.roles == roles)
     }
 
-    @Test("Servers that all starve change their leader once")
+    @Test("Servers that all starve keep their leader")
     func allStarved() throws {
         var (ring, _, _) = try ReplicaRing.beating()
         starve(ring.ids, .init(repeating: 200, count: 100), &ring)
-        #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 2 })
+        #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 1 })
     }
 
     @Test("Bursts that starve whoever leads change the leader once")

@@ -46,6 +46,10 @@ struct ReplicaRing {
     private var waitingBackgroundJobs: [(StorageRequest, Int)]?
     /// What disks that stand still have been ordered.
     private var waitingOrders: [ServerID: [StorageRequest]] = [:]
+    /// How long a server's next sync takes.
+    var syncMilliseconds: (ServerID) -> Int64 = { _ in 0 }
+    /// Reports that wait for slow syncs, in the order of their requests.
+    private var slowReports: [(due: Instant, index: Int, report: StorageReport?)] = []
     private var disks: [StoragePerformer<SimulatedDisk>] = []
     /// Connections that a server does not read at the moment, with what has come on them.
     private var unread: [LinkID: [UInt8]] = [:]
@@ -99,7 +103,9 @@ struct ReplicaRing {
     ) throws -> (ReplicaMachine, StoragePerformer<SimulatedDisk>) {
         var storage = storage
         storage.preallocateBytes = 4_096
-        var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
+        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: disk)
+        _ = try decisions.carryOut(hasOtherVoters: configuration.voters.count > 1, seed: storage.seed)
+        var store = Store(disk: decisions.disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var loader = TreeLoader(options: TreeOptions(), keepingRecent: 100)
         let found = try store.recover(member: options.myID.rawValue, into: &loader)
         let (recovered, epochs) = (found.recovered, found.epochs)
@@ -200,6 +206,7 @@ struct ReplicaRing {
         cut(id)
         if !wasCut { cut.remove(id) }
         waitingOrders[id] = nil
+        slowReports.removeAll { $0.index == index }
         let old = nodes[index]
         disks[index].store.letGo()
         try change(&disks[index].store.disk)
@@ -223,8 +230,12 @@ struct ReplicaRing {
     mutating func advance(milliseconds: Int64) {
         let end = now.advanced(byMilliseconds: milliseconds)
         while true {
-            let next = nodes.map(\.nextDeadline).min() ?? .distantFuture
+            let next = (nodes.map(\.nextDeadline) + slowReports.map(\.due)).min() ?? .distantFuture
             now = max(now, min(next, end))
+            while let place = slowReports.firstIndex(where: { $0.due <= now }) {
+                let (_, index, report) = slowReports.remove(at: place)
+                if let report { nodes[index].handle(.stored(report), at: moment) }
+            }
             for index in nodes.indices where nodes[index].nextDeadline <= now {
                 let waited = processorWaits[nodes[index].options.myID, default: 0]
                 nodes[index].weighProcessor(now: now) { waited }
@@ -329,8 +340,14 @@ struct ReplicaRing {
         if order.isBackground, waitingBackgroundJobs != nil { return waitingBackgroundJobs!.append((order, index)) }
         guard waitingOrders[id] == nil else { return waitingOrders[id]!.append(order) }
         do {
-            guard let report = try disks[index].perform(order) else { return }
-            nodes[index].handle(.stored(report), at: moment)
+            let before = disks[index].store.disk.syncsInSeries
+            let report = try disks[index].perform(order)
+            var due = slowReports.last { $0.index == index }?.due ?? now
+            for _ in before..<disks[index].store.disk.syncsInSeries where !order.isBackground {
+                due = due.advanced(byMilliseconds: syncMilliseconds(id))
+            }
+            guard due <= now else { return slowReports.append((due, index, report)) }
+            if let report { nodes[index].handle(.stored(report), at: moment) }
         } catch {
             Issue.record("the disk of server \(id): \(error)")
         }

@@ -89,13 +89,13 @@ struct ThrottleTests {
         harness.send(Self.node, on: writer)
         let old = harness.send(.exists(path: "/a", watch: false), on: reader)
         harness.send(.ping, on: reader, xid: ReservedXid.ping)
-        #expect(harness.paused.contains(reader))
+        guard case .reply(let ping)? = try harness.next(reader, for: .ping) else { throw Self.missing }
+        #expect(ping.header.error == .ok)
+        #expect(try harness.next(reader) == nil)
         harness.advance(milliseconds: 60)
         harness.sync()
         guard case .reply(let refused)? = try harness.next(reader, for: .exists) else { throw Self.missing }
         #expect(refused.header.xid == old && refused.header.error == .throttled)
-        guard case .reply(let ping)? = try harness.next(reader, for: .ping) else { throw Self.missing }
-        #expect(ping.header.error == .ok)
         #expect(try harness.perform(.exists(path: "/a", watch: false), on: reader).header.error == .ok)
     }
 
@@ -109,7 +109,7 @@ struct ThrottleTests {
         let (newcomer, _) = try harness.connect()
         harness.send(Self.node, on: writer)
         harness.send(.auth(scheme: "digest", credential: Array("a:b".utf8)), on: newcomer, xid: ReservedXid.auth)
-        #expect(harness.paused.contains(newcomer))
+        #expect(try harness.next(newcomer) == nil)
         harness.advance(milliseconds: 60)
         harness.sync()
         guard case .reply(let reply)? = try harness.next(newcomer, for: .auth) else { throw Self.missing }

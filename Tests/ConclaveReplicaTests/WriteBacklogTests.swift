@@ -47,18 +47,75 @@ struct WriteBacklogTests {
         #expect(waiting(at: id) == (0, 0))
     }
 
-    @Test("Beside such a client, another's writes are taken up to its share, and so are its pings")
-    mutating func bystander() throws {
-        let id = try #require(Self.servers.first { ring.role($0) == .follower })
-        let (heavy, light) = (try ring.greet(id, .new()).0, try ring.greet(id, .new()).0)
-        for id in Self.servers { ring.stopDisk(id) }
-        ring.send(long(1...50), from: 1, on: heavy, at: id)
-        let short = (1...2).map { ClientRequest.create("/short\($0)", [UInt8](repeating: 1, count: 1_000)) }
-        ring.send(short + long(51...51), from: 1, on: light, at: id)
-        #expect(waiting(at: id).writes == 13)
-        ring.send(.ping, xid: ReservedXid.ping, on: light, at: id)
+    enum Limit: CaseIterable { case requests, bytes, throttle }
+
+    @Test(
+        "Pings pass the writes that any limit holds back, and each is answered once",
+        arguments: Limit.allCases, [ServingRole.leader, .follower])
+    mutating func pings(limit: Limit, role: ServingRole) throws {
+        ring = try ReplicaRing(
+            3, apart: false,
+            configure: {
+                switch limit {
+                case .requests: $0.backPressure.outstandingLimit = 10
+                case .bytes: $0.backPressure.outstandingBytes = 100_000
+                case .throttle: $0.backPressure.requestsInProgress = 10
+                }
+            })
+        ring.advance(milliseconds: 3_000)
+        let id = try #require(ring.ids.first { ring.role($0) == role })
+        let (heavy, light) = (try ring.greet(id, .new(timeout: 40_000)).0, try ring.greet(id, .new(timeout: 4_000)).0)
+        for id in ring.ids { ring.stopDisk(id) }
+        ring.send(long(1...20), from: 1, on: heavy, at: id)
+        for number in 1...8 {
+            ring.send(.create("/short\(number)"), xid: Int32(number), on: light, at: id)
+            ring.send(.ping, xid: ReservedXid.ping, on: light, at: id)
+            ring.advance(milliseconds: 1_000)
+            #expect(try answered(light) == [ReservedXid.ping])
+        }
+        #expect(waiting(at: id).writes == (limit == .throttle ? 10 : 11))
+        for id in ring.ids { ring.resumeDisk(id) }
         ring.advance(milliseconds: 100)
-        #expect(try answered(light) == [ReservedXid.ping])
+        #expect(try answered(light) == Array(1...8))
+    }
+
+    @Test("The scanner finds each ping once, wherever the input is cut", arguments: 1...40)
+    func scanner(pieceBytes: Int) throws {
+        var (writer, input, scanner) = (ByteWriter(), FrameDecoder(), PingScanner())
+        for xid: Int32 in 1...5 {
+            writer.writeRequestFrame(xid: xid, .create("/a"))
+            writer.writeRequestFrame(xid: ReservedXid.ping, .ping)
+        }
+        var pings = 0
+        func take() throws -> Bool {
+            guard let frame = try input.nextFrame() else { return false }
+            var reader = ByteReader(input.buffer, in: frame)
+            let header = try RequestHeader(from: &reader)
+            if !scanner.hasFound(header), header.operation == .ping { pings += 1 }
+            return true
+        }
+        for (number, start) in stride(from: 0, to: writer.count, by: pieceBytes).enumerated() {
+            let piece = Array(writer.bytes[start...].prefix(pieceBytes))
+            input.append(piece.span)
+            scanner.received(byteCount: piece.count)
+            if number % 3 == 0 { _ = try take() } else { while scanner.next(in: input) != nil { pings += 1 } }
+        }
+        while try take() {}
+        #expect(pings == 5)
+    }
+
+    @Test("A standalone server answers a ping while a write waits for its disk, and reads ahead only up to a limit")
+    func standalone() throws {
+        var options = ServerOptions()
+        (options.backPressure.outstandingLimit, options.backPressure.outstandingBytes) = (1, 16 * 20_000)
+        var server = MachineHarness(options)
+        let client = try server.connect().id
+        for request in long(1...2) { server.send(request, on: client) }
+        let sent = server.machine.connections.statistics.sent
+        server.send(.ping, on: client, xid: ReservedXid.ping)
+        #expect(server.machine.connections.statistics.sent == sent + 1 && !server.paused.contains(client))
+        for request in long(3...3) { server.send(request, on: client) }
+        #expect(server.paused.contains(client))
     }
 
     @Test("A client that comes back on a new connection does not get the limit again")
@@ -99,7 +156,7 @@ struct WriteBacklogTests {
         let client = try server.connect().id
         server.send(.create("/a"), on: client)
         for _ in 0..<50 { server.send(.create("/b", [UInt8](repeating: 1, count: 100)), on: client) }
-        #expect(server.paused.contains(client) && server.machine.connections.statistics.unanswered == 10)
+        #expect(server.machine.connections.statistics.unanswered == 10)
         server.sync()
         var answers = 0
         while try server.next(client, for: .create2) != nil { answers += 1 }

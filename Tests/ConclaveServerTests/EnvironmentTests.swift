@@ -53,6 +53,12 @@ final class EnvironmentTests {
         #expect(twice == "CONCLAVE_CFG_DATADIR and CONCLAVE_CFG_DATA_DIR both set dataDir")
     }
 
+    @Test("The pod of a StatefulSet purges after each snapshot, unless an interval is set")
+    func purging() throws {
+        #expect(try pod("zk-0").configuration.purgesAfterSnapshots)
+        #expect(try !pod("zk-0", ["ZOO_AUTOPURGE_PURGEINTERVAL": "0"]).configuration.purgesAfterSnapshots)
+    }
+
     @Test("A variable of the official image brings its defaults; Conclave's own do not")
     func defaults() throws {
         let image = try load(["ZOO_MY_ID": "1"]).configuration

@@ -73,7 +73,7 @@ struct LocalQuorumTests {
         let error = await #expect(throws: ZooKeeperError.self) {
             try await LocalQuorum.start(servers: 2, dataDirectory: directory) { $0.ensemble?.initLimitTicks = 10 }
         }
-        #expect(error?.code == .storageFailure && error?.description.contains("/2/conclave.accept-loss") == true)
+        #expect(error?.code == .storageFailure && error?.description.contains("accept-loss '\(directory)/2'") == true)
     }
 
     @Test("What cannot be is refused")

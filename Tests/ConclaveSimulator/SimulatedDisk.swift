@@ -57,6 +57,8 @@ package struct SimulatedDisk: Disk, Sendable {
 
     /// How many operations have changed something, failed ones included.
     package private(set) var operationCount = 0
+    /// How often a caller has waited for the disk. Syncs that run at the same time count once.
+    package private(set) var syncsInSeries = 0
     /// How many reads there were.
     package private(set) var readCount = 0
     /// How many calls failed because they were told to, for lack of room, or in a crash.
@@ -108,6 +110,7 @@ package struct SimulatedDisk: Disk, Sendable {
     package mutating func synchronizeDirectory(_ directory: String) throws(DiskError) {
         let folder = Self.normal(directory)
         guard folders.contains(folder) else { throw DiskError(.notFound, path: directory, message: "no such folder") }
+        syncsInSeries += 1
         try change("sync folder", .path(directory), crashing: { _ in }) { disk in
             var left: [NameChange] = []
             for change in disk.pendingNames {
@@ -187,10 +190,23 @@ package struct SimulatedDisk: Disk, Sendable {
     }
 
     package mutating func synchronize(_ file: File) throws(DiskError) {
+        syncsInSeries += 1
         // Whoever fails to sync once has lost what was not synced, although it can still be read.
         try change(
             "sync", .file(file), crashing: { _ in }, failing: { $0.inodes[file.inode].forgetDirty() }
         ) { disk in disk.inodes[file.inode].makeDurable() }
+    }
+
+    /// A crash keeps any part of what is not synced, so this order stands for all others.
+    package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
+        let before = syncsInSeries
+        for file in files { try synchronize(file) }
+        for directory in directories { try synchronizeDirectory(directory) }
+        syncsInSeries = before + 1
+    }
+
+    package func space(in directory: String) -> DiskSpace? {
+        capacity.map { (Int64(max(0, names.values.reduce($0) { $0 - inodes[$1].current.size })), Int64($0)) }
     }
 
     package mutating func rename(_ path: String, to newPath: String) throws(DiskError) {

@@ -57,7 +57,9 @@ import Testing
         try store.close()
         var disk = store.disk.afterCleanEnd()
         let path = History.versionFolder + "/" + FileName.history
-        #expect(#expect(throws: StorageError.self) { try alone(&disk) }?.description.contains("rm '\(path)'") == true)
+        #expect(
+            #expect(throws: StorageError.self) { try alone(&disk) }?.description.contains(
+                "conclave data continue-alone") == true)
         disk.lose(path)
         let found = try alone(&disk)
         #expect(found.lineage.record?.claim.settledID?.rawValue ?? 7 != 7 && found.recovered.warnings.count == 1)

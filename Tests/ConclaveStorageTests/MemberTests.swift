@@ -37,6 +37,41 @@ import Testing
         return store.disk.afterCleanEnd()
     }
 
+    @Test("A power failure at any operation of two elections leaves a whole member with all that it has reported")
+    func powerFailureInElections() throws {
+        let before = try Started(try disk()).store
+        for operation in 0..<200 {
+            var (store, reported, last) = (before, Self.epochs, before.lastZxid)
+            var (record, durableRecord) = (HistoryRecord(.unnamed, .ensemble), HistoryRecord?.none)
+            store.disk.crashAtOperation = store.disk.operationCount + operation
+            do {
+                for epoch: Int64 in [6, 7] {
+                    try store.setAcceptedEpoch(epoch)
+                    reported.accepted = epoch
+                    record.trail.begin(epoch, tag: epoch, behind: last)
+                    try store.setCurrentEpoch(epoch, nextHistory: record)
+                    reported.current = epoch
+                    try store.save(record)
+                    last = try store.append(History.batch((epoch << 32 + 1)...(epoch << 32 + 2))).through
+                    durableRecord = record
+                }
+                return #expect(operation > 30)
+            } catch {
+                try #require(store.disk.hasCrashed)
+            }
+            for (seed, survival) in (Survival.allCases + [.some, .some, .some]).enumerated() {
+                let found = try Started(store.disk.afterCrash(survival, seed: UInt64(seed))).found
+                #expect(found.soundness == .whole && found.recovered.lastZxid >= last, "operation \(operation)")
+                #expect(found.epochs.accepted >= reported.accepted)
+                #expect((reported.current...reported.accepted).contains(found.epochs.current))
+                // The trail names an epoch only after its adoption, and at the latest with its first transaction.
+                let allowed = reported.current == reported.accepted ? [durableRecord, record] : [durableRecord]
+                #expect(allowed.contains(found.lineage.record), "operation \(operation)")
+            }
+        }
+        Issue.record("the elections never ended")
+    }
+
     @Test("A flipped bit anywhere is noticed or harmless, and one in a log is mended from another server's entries")
     func flippedBits() throws {
         let whole = try disk()

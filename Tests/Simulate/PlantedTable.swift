@@ -68,6 +68,7 @@ struct PlantedTable {
             arguments.profiles = [.leaders]
         }
         if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
+        if PlantedBug(rawValue: bug)?.needsSlowDisks == true { arguments.profiles = [.slowDisks] }
         let runs = arguments.profiles.map { arguments.runner($0) }
         var row = Row(index: index, bug: bug)
         let start = ContinuousClock.now

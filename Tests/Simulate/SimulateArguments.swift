@@ -82,7 +82,10 @@ struct SimulateArguments {
         if isServices, checksSpecification || triesLimits || hasRefusals {
             throw UsageError("--services goes with none of --specification, --limits and --refusals")
         }
-        if clientsMove, recipes != nil || triesLimits || planted != nil || wantsTable || profiles.contains(.physics) {
+        if clientsMove,
+            recipes != nil || triesLimits || planted != nil || wantsTable
+                || profiles.contains(where: { $0 == .physics || $0 == .slowDisks })
+        {
             throw UsageError("--moves goes with none of --recipes, --services, --limits, --planted and physics")
         }
         if let planted, !bugs.contains(planted) { throw UsageError("no bug is called \(planted)") }
@@ -94,10 +97,10 @@ struct SimulateArguments {
         if hasOperator, let other = options.first(where: { !ofOperator.contains($0) }) {
             throw UsageError("--operator does not go with \(other)")
         }
-        if profiles.contains(.physics),
+        if profiles.contains(where: { $0 == .physics || $0 == .slowDisks }),
             recipes != nil || triesLimits || resizes || damagesDisks || servers ?? observers != nil
         {
-            throw UsageError("the profile physics chooses its servers and clients itself")
+            throw UsageError("the profiles physics and slow-disks choose their servers and clients themselves")
         }
         if resizes, servers != nil || observers != nil { throw UsageError("--resize chooses the servers itself") }
         if checksSpecification, resizes || damagesDisks {
@@ -204,6 +207,7 @@ struct SimulateArguments {
         return { [isServices] seed in
             var options: SimulationOptions = isServices ? .ofService(seed: seed) : .drawn(seed: seed)
             if profile == .physics { options = .withPhysics(seed: seed) }
+            if profile == .slowDisks { options = .withSlowDisks(seed: seed) }
             options.hasJudges = hasJudges
             options.damagesDisks = damagesDisks
             if resizes { options.resize() }

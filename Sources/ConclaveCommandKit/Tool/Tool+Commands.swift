@@ -15,7 +15,10 @@ extension Tool {
             ]
         ),
         ("Look inside", [InspectTool.self, TopTool.self, LogTool.self, SnapshotTool.self]),
-        ("Protect data", [CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self, MirrorTool.self]),
+        (
+            "Protect data",
+            [CertificatesTool.self, ACLTool.self, BackupTool.self, RestoreTool.self, DataTool.self, MirrorTool.self]
+        ),
         ("Look things up", [LimitsTool.self, KeysTool.self, CompletionTool.self]),
     ]
 

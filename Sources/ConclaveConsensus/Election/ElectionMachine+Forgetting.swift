@@ -34,6 +34,7 @@ extension ElectionMachine {
     /// What goes with each of its messages.
     var greeting: HistoryGreeting? {
         var greeting = greetings.own
+        greeting?.lastWrite = greetings.lastWrite
         // It goes with the votes that this server hands on.
         if hearsay.hadOneVoter { greeting?.hadOneVoter = true }
         if memory == .borrowed || memory == .whole { greeting?.end = hearsay.ownVote.end }

@@ -290,9 +290,9 @@ package struct ElectionMachine: Sendable {
     /// Whether this server and those that may be reachable decide.
     var reachesQuorum: Bool { isQuorum { server in !peers.contains { $0.id == server && $0.isReachable == false } } }
 
-    /// Whether the other voters that are connected decide without this one.
-    package var isDispensable: Bool {
-        isQuorum { server in peers.contains { $0.id == server && $0.isReachable == true } }
+    /// Whether the other voters that are connected, and meet a condition, form a quorum without this server.
+    package func othersFormQuorum(where isSuitable: (ServerID) -> Bool = { _ in true }) -> Bool {
+        isQuorum { server in peers.contains { $0.id == server && $0.isReachable == true } && isSuitable(server) }
     }
 
     /// What a server has said counts no longer.

@@ -65,6 +65,14 @@ package struct Elector: Sendable {
         set { machine.greetings.own = newValue }
     }
 
+    /// What another listed server last said of its history.
+    package func greeting(of server: ServerID) -> HistoryGreeting? { machine.greetings.last(of: server) }
+
+    /// Updates what this server's votes and pulses say about it.
+    package mutating func report(_ delays: PeerPulse.Delays, lastWrite: HistoryGreeting.LastWrite) {
+        (links.monitor.ownDelays, machine.greetings.lastWrite) = (delays, lastWrite)
+    }
+
     /// The id of a server that has a leader, if one was heard.
     package var establishedID: HistoryID? { machine.greetings.establishedID }
 
@@ -83,6 +91,12 @@ package struct Elector: Sendable {
         machine.start(
             zxid: zxid, currentEpoch: currentEpoch, lostLeader: lostLeader, standsAside: standsAside, now: now)
         connect(now: now)
+    }
+
+    /// Stops voting and answering votes, until the next ``start(zxid:currentEpoch:lostLeader:standsAside:now:)``.
+    package mutating func stopVoting() {
+        machine.phase = .idle
+        links.forgetMessages()
     }
 
     /// See ``ElectionMachine/updateVote(peerEpoch:now:)``.
@@ -176,6 +190,8 @@ package struct Elector: Sendable {
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
         case .pulse(let server):
             machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
+            // Meeting a server now keeps the write of that fact out of the next failover.
+            machine.greetings.own?.meet(server)
             actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)
         case .log(let event): actions.append(.log(event))

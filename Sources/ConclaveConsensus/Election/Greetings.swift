@@ -5,6 +5,7 @@ import ConclaveWire
 struct Greetings: Sendable {
     /// `nil` where ids are not used.
     var own: HistoryGreeting?
+    var lastWrite: HistoryGreeting.LastWrite?
     /// The last one of each server.
     private var heard: [(server: ServerID, greeting: HistoryGreeting, hasLeader: Bool)] = []
 
@@ -22,6 +23,8 @@ struct Greetings: Sendable {
         guard let id = own?.id, let theirs = greeting?.id, id != theirs else { return nil }
         return theirs
     }
+
+    func last(of server: ServerID) -> HistoryGreeting? { heard.first { $0.server == server }?.greeting }
 
     var establishedID: HistoryID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What pulses tell of the listed servers: their settings, their distance, and whether they still answer.
+/// What pulses tell of the listed servers: their settings, their distance, their delays, and whether they still answer.
 ///
 /// Every new connection gets one question. A server that has shown that it knows pulses gets one every two seconds.
 package struct PeerMonitor: Sendable {
@@ -16,6 +16,7 @@ package struct PeerMonitor: Sendable {
         var nextQuestion = Instant.distantFuture
         var owesAnswer = false
         var hasStarved = false
+        var report: (delays: PeerPulse.Delays, askedAt: Instant)?
     }
 
     static let periodMilliseconds: Int64 = 2_000
@@ -28,6 +29,8 @@ package struct PeerMonitor: Sendable {
     private let own: MemberSettings?
     private var peers: [Peer] = []
     private var starvedUntil = Instant.start
+    /// What this server reports in its answers.
+    var ownDelays: PeerPulse.Delays?
 
     init(_ own: MemberSettings?) { self.own = own }
 
@@ -35,6 +38,11 @@ package struct PeerMonitor: Sendable {
 
     /// `nil` for a server that knows no pulses, or has not sent one yet.
     package func settings(of server: ServerID) -> MemberSettings? { peers.first { $0.id == server }?.settings }
+
+    /// The delays in a server's latest answer, and when that answer was asked for; `nil` if it reports none.
+    package func report(of server: ServerID) -> (delays: PeerPulse.Delays, askedAt: Instant)? {
+        peers.first { $0.id == server }?.report
+    }
 
     /// 0 where nothing is known.
     package func roundTripMilliseconds(to server: ServerID) -> Int64 {
@@ -58,14 +66,16 @@ package struct PeerMonitor: Sendable {
     func question(now: Instant) -> PeerPulse? { pulse(isAnswer: false, stamp: now, now: now) }
 
     func answer(_ question: PeerPulse, now: Instant) -> PeerPulse? {
-        question.isAnswer ? nil : pulse(isAnswer: true, stamp: question.stamp, now: now)
+        var answer = question.isAnswer ? nil : pulse(isAnswer: true, stamp: question.stamp, now: now)
+        answer?.delays = ownDelays
+        return answer
     }
 
     /// Whatever runs at the other end of the next connection may be another release.
     mutating func lost(_ server: ServerID) {
         guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
         (peers[index].settings, peers[index].nextQuestion) = (nil, .distantFuture)
-        (peers[index].owesAnswer, peers[index].hasStarved) = (false, false)
+        (peers[index].owesAnswer, peers[index].hasStarved, peers[index].report) = (false, false, nil)
     }
 
     mutating func forget(unless isListed: (ServerID) -> Bool) { peers.removeAll { !isListed($0.id) } }
@@ -91,6 +101,7 @@ package struct PeerMonitor: Sendable {
         let differences = isNews ? own.differences(to: pulse.settings) : []
         guard pulse.isAnswer else { return (answer(pulse, now: now), differences) }
         guard (Instant.start...max(.start, now)).contains(pulse.stamp) else { return (nil, differences) }
+        peers[index].report = pulse.delays.map { ($0, pulse.stamp) }
         let sample = min(now.milliseconds(since: pulse.stamp), Self.longestRoundTripMilliseconds)
         peers[index].roundTrips = peers[index].roundTrips.suffix(Self.sampleCount - 1) + [sample]
         // The first answer may have waited for the server's start.

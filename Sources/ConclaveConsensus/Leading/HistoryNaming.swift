@@ -12,7 +12,7 @@ import ConclaveWire
 package struct HistoryNaming: Sendable {
     package var claim: HistoryClaim
     /// The id for a history that has none.
-    private let spare: HistoryID
+    package var spare: HistoryID
     private let digest: Int64?
     private let tag: Int64
     /// With the epoch of this leader, once a quorum has promised it.

@@ -41,8 +41,6 @@ package enum LeaderAction: Equatable, Sendable {
     case synchronised(LinkID, ServerID)
     /// Something is wrong with this server: it is to be no candidate in the election that follows.
     case standAside
-    /// What is wrong is a lack of processor time.
-    case starved
     /// This server leads no longer, and the machine does nothing any more: close all connections and look again.
     case stepDown(reason: String)
     case log(ServerEvent)

@@ -34,7 +34,7 @@ extension LeaderMachine {
         // A stranger must not use up the numbers of epochs: one that has promised more than this leader offers goes away.
         if quorum.isMember(server) { epoch = max(epoch, accepted + 1) }
         if let voter = voter(slot) { supporters.insert(voter) }
-        chooseEpoch()
+        chooseEpoch(now: now)
     }
 
     /// Lets servers in that have lost data, once a quorum of the others has followed since they came. Otherwise a leader that
@@ -58,30 +58,34 @@ extension LeaderMachine {
     }
 
     /// Fixes the epoch as soon as a quorum has reported; it is above everything any of them has promised.
-    mutating func chooseEpoch() {
-        guard phase == .gatheringEpochs, quorum.decides(supporters.contains) else { return }
-        phase = .savingAcceptedEpoch
+    mutating func chooseEpoch(now: Instant) {
+        guard phase == .gatheringEpochs, hasSupport else { return }
+        enter(.awaitingEpochAcks, now: now)
         actions.append(.saveAcceptedEpoch(epoch))
-    }
-
-    /// The promise not to follow an earlier epoch is durable.
-    package mutating func savedAcceptedEpoch(now: Instant) {
-        guard phase == .savingAcceptedEpoch else { return }
-        phase = .awaitingEpochAcks
-        phaseDeadline = now.advanced(byMilliseconds: options.initMilliseconds)
-        supporters = [options.myID]
         if options.reconfigEnabled, quorum.configuration.version == 0, pending == nil {
             // From its first leader on, an ensemble's configuration takes precedence over any that was never in force.
             quorum.propose(quorum.configuration.with(version: epochStart.rawValue), at: .zero)
         }
         for slot in learners.indices where learners[slot].stage == .introduced { inform(slot, now: now) }
+    }
+
+    private mutating func enter(_ next: Phase, now: Instant) {
+        (phase, phaseDeadline, supporters) = (next, now.advanced(byMilliseconds: options.initMilliseconds), [])
+    }
+
+    /// Whether a quorum that includes this leader has done what the phase asks for.
+    var hasSupport: Bool { supporters.contains(options.myID) && quorum.decides(supporters.contains) }
+
+    /// The promise not to follow an earlier epoch is durable.
+    package mutating func savedAcceptedEpoch(now: Instant) {
+        guard phase == .awaitingEpochAcks else { return }
+        supporters.insert(options.myID)
         considerEpochAcks(now: now)
         sweep()
     }
 
-    /// Sends LEADERINFO once there is an epoch to tell.
+    /// Sends LEADERINFO.
     private mutating func inform(_ slot: Int, now: Instant) {
-        guard phase != .gatheringEpochs, phase != .savingAcceptedEpoch else { return }
         guard learners[slot].knowsEpochs else {
             // Its first packet said all that there is to know.
             let zxid = learners[slot].lastZxid
@@ -114,29 +118,39 @@ extension LeaderMachine {
         learners[slot].enter(.epochAcknowledged, now: now)
         if isOpen {
             considerEpochAcks(now: now)
-        } else if phase != .savingCurrentEpoch, !isAhead(slot) {
+        } else if maySynchronise, !isAhead(slot) {
             synchronise(slot, now: now)
         }
     }
 
     private mutating func considerEpochAcks(now: Instant) {
-        guard phase == .awaitingEpochAcks, quorum.decides(supporters.contains) else { return }
+        guard phase == .awaitingEpochAcks, hasSupport else { return }
         // Servers that have lost their disks rely on it, and a leader that paused has had no tick yet.
         guard now < phaseDeadline else { return stepDown(tooLate) }
-        phase = .savingCurrentEpoch
+        enter(.awaitingAcks, now: now)
         naming?.propose(in: epoch, behind: own.lastZxid, by: options.myID, quorum: quorum)
         if let naming { actions.append(.saveClaim(naming.claim)) }
         actions.append(.saveCurrentEpoch(epoch))
+        synchroniseWaiting(now: now)
+    }
+
+    /// A leader that is a quorum by itself settles the id of its history alone, so learners must not get that id before
+    /// it is durable. Such a leader does not wait for them, so the delay costs clients nothing.
+    private var maySynchronise: Bool {
+        phase > .awaitingAcks || supporters.contains(options.myID) || !quorum.decidesWithLeader { _ in false }
+    }
+
+    private mutating func synchroniseWaiting(now: Instant) {
+        guard maySynchronise else { return }
+        for slot in learners.indices where learners[slot].stage == .epochAcknowledged { synchronise(slot, now: now) }
     }
 
     /// The own history is the epoch's from now on, and that is durable.
     package mutating func savedCurrentEpoch(now: Instant) {
-        guard phase == .savingCurrentEpoch else { return }
-        phase = .awaitingAcks
-        phaseDeadline = now.advanced(byMilliseconds: options.initMilliseconds)
-        supporters = [options.myID]
+        guard phase == .awaitingAcks else { return }
+        supporters.insert(options.myID)
         countID(of: options.myID)
-        for slot in learners.indices where learners[slot].stage == .epochAcknowledged { synchronise(slot, now: now) }
+        synchroniseWaiting(now: now)
         considerActivation(now: now)
         sweep()
     }

@@ -9,7 +9,7 @@ extension LeaderMachine {
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
         guard phase != .steppedDown else { return }
         if phase < .leading, now >= phaseDeadline { return stepDown(tooLate) }
-        if now >= nextBeat { beat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
+        if phase >= .leading, now >= nextBeat { beat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
         guard phase != .steppedDown else { return }
         if now >= lease.nextPing { pingAll(now: now) }
         guard now >= nextPass else { return }
@@ -28,10 +28,12 @@ extension LeaderMachine {
     ///
     /// While epochs are still gathered that means that it may never come: it cannot reach this server, or is ahead of it;
     /// see ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
-    package mutating func voterIsLooking(_ server: ServerID, roundTripMilliseconds: Int64 = 0, now: Instant) {
+    ///
+    /// - Parameter delayMilliseconds: how long the network and the disks can hold up a healthy follower.
+    package mutating func voterIsLooking(_ server: ServerID, delayMilliseconds: Int64 = 0, now: Instant) {
         let limit = options.maximumWaitForEpochMilliseconds
         guard phase == .gatheringEpochs, server != options.myID, quorum.configuration.isVoter(server), limit >= 0,
-            now.milliseconds(since: started) - 3 * roundTripMilliseconds >= limit
+            now.milliseconds(since: started) - delayMilliseconds >= limit
         else { return }
         stepDown("server \(server) looks for a leader again")
     }
@@ -40,34 +42,24 @@ extension LeaderMachine {
         let missing =
             switch phase {
             case .gatheringEpochs: "no quorum has connected"
-            case .savingAcceptedEpoch, .savingCurrentEpoch: "the epoch was not stored"
+            case _ where !supporters.contains(options.myID): "the epoch was not stored"
             case .awaitingEpochAcks: "no quorum has acknowledged epoch \(epoch)"
             default: "no quorum has synced with this leader"
             }
         return "\(missing) within \(options.initMilliseconds) ms"
     }
 
-    private var nextBeat: Instant { phase >= .leading ? health.nextBeat : .distantFuture }
-
-    /// To be called before a tick.
-    /// - Parameter waitedMilliseconds: for how long the thread has waited for a processor so far; asked once for each beat.
-    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
-        guard now >= nextBeat, let waited = waitedMilliseconds() else { return }
-        health.starvation.beat(now: now, waitedMilliseconds: waited)
-    }
-
-    /// - Parameter limit: how many beats a fault may last.
+    /// - Parameter limit: for how many beats a follower may be silent.
     private mutating func beat(now: Instant, limit: Int) {
-        health.beat(
-            synced: tracker.acknowledged(by: options.myID) ?? epochStart, committed: tracker.lastCommitted, now: now)
+        nextBeat = now.advanced(byMilliseconds: options.beatMilliseconds)
         pingAll(now: now)
         guard !isRelay else { return }
         for slot in learners.indices { learners[slot].beat() }
         let hearsQuorum = quorum.decidesWithLeader { learners.hasFollower($0) { $0.wasHeard(within: limit) } }
         // If the others cannot do without this server, an election helps nobody.
-        guard isDispensable, let fault = health.fault(limit: limit, hearsQuorum: hearsQuorum) else { return }
-        actions += fault.isStarved ? [.starved, .standAside] : [.standAside]
-        stepDown(fault.reason)
+        guard isDispensable, !hearsQuorum else { return }
+        actions.append(.standAside)
+        stepDown("quorum lost: no quorum was heard for \(Int64(limit) * options.beatMilliseconds) ms")
     }
 
     mutating func pingAll(now: Instant) {
@@ -96,8 +88,8 @@ extension LeaderMachine {
     /// Steps down if too few are left.
     private mutating func checkQuorum(now: Instant) {
         switch phase {
-        case .gatheringEpochs, .savingAcceptedEpoch, .steppedDown: return
-        case .awaitingEpochAcks, .savingCurrentEpoch, .awaitingAcks:
+        case .gatheringEpochs, .steppedDown: return
+        case .awaitingEpochAcks, .awaitingAcks:
             // A quorum was here and is not any more, or cannot count. It may come back at once; if not, waiting for the end
             // of the phase only keeps the others from finding a leader.
             guard phase == .awaitingEpochAcks ? canGetEpochAcks : isConnectedToQuorum else {
@@ -122,7 +114,9 @@ extension LeaderMachine {
     /// Whether the voters that have acknowledged the epoch, and those that still may, decide. One that had promised the epoch
     /// before never will: its promise may have been to another leader.
     private var canGetEpochAcks: Bool {
-        quorum.decides { supporters.contains($0) || learners.hasFollower($0) { $0.isKnown && $0.stage <= .informed } }
+        quorum.decidesWithLeader {
+            supporters.contains($0) || learners.hasFollower($0) { $0.isKnown && $0.stage <= .informed }
+        }
     }
 
     private var isConnectedToQuorum: Bool { quorum.decidesWithLeader { learners.hasFollower($0) { $0.isKnown } } }

@@ -100,7 +100,7 @@ extension LeaderMachine {
 
     /// Begins to lead as soon as a quorum has this server's history.
     mutating func considerActivation(now: Instant) {
-        guard phase == .awaitingAcks, quorum.decides(supporters.contains) else { return }
+        guard phase == .awaitingAcks, hasSupport else { return }
         phase = .leading
         tracker.skip(to: epochStart)
         passes = 0

@@ -4,10 +4,13 @@ import ConclaveWire
 /// A leader, from the end of the election to the loss of its quorum.
 ///
 /// ```
-/// gatheringEpochs ─ quorum of FOLLOWERINFO ─> savingAcceptedEpoch ─ saved ─> awaitingEpochAcks
-///   ─ quorum of ACKEPOCH ─> savingCurrentEpoch ─ saved ─> awaitingAcks ─ quorum of ACK(NEWLEADER) ─> leading
+/// gatheringEpochs ─ quorum of FOLLOWERINFO ─> awaitingEpochAcks ─ quorum of ACKEPOCH ─> awaitingAcks
+///   ─ quorum of ACK(NEWLEADER) ─> leading
 ///   ─ reconfigured away ─> retiring                      anything ─ quorum lost, too late ─> steppedDown
 /// ```
+///
+/// The leader stores each epoch while its followers store theirs. It counts itself when its own write is durable, and no
+/// phase ends before that. The README of the module gives the safety argument.
 ///
 /// The caller reports what happened and performs ``takeActions()`` in order. This type has the phases and the order
 /// of steps; the README of the module lists its parts.
@@ -17,9 +20,7 @@ import ConclaveWire
 package struct LeaderMachine: Sendable {
     /// Only goes forward.
     package enum Phase: Int, Comparable, Sendable {
-        case gatheringEpochs, savingAcceptedEpoch, awaitingEpochAcks, savingCurrentEpoch, awaitingAcks, leading,
-            retiring
-        case steppedDown
+        case gatheringEpochs, awaitingEpochAcks, awaitingAcks, leading, retiring, steppedDown
 
         package static func < (left: Phase, right: Phase) -> Bool { left.rawValue < right.rawValue }
     }
@@ -39,7 +40,7 @@ package struct LeaderMachine: Sendable {
     var learners = LearnerSet()
     var tracker: ProposalTracker
     var lease: LeaderLease
-    var health: LeaderHealth
+    var nextBeat: Instant
     /// What is outstanding, in bytes. The caller asks it before it proposes.
     package var window: SendWindow
     /// Counts from the next commit on. What is beyond it waits for ``commitMore(now:)``.
@@ -82,7 +83,7 @@ package struct LeaderMachine: Sendable {
         own = (currentEpoch, lastZxid)
         tracker = ProposalTracker(after: lastZxid)
         lease = LeaderLease(options)
-        health = LeaderHealth(beatMilliseconds: options.beatMilliseconds)
+        nextBeat = options.beatMilliseconds > 0 ? .start : .distantFuture
         epoch = max(0, acceptedEpoch) &+ 1
         supporters = [options.myID]
         started = now
@@ -92,7 +93,7 @@ package struct LeaderMachine: Sendable {
         if acceptedEpoch >= Self.lastEpoch {
             stepDown("epoch \(acceptedEpoch) is the highest possible epoch")
         } else {
-            chooseEpoch()
+            chooseEpoch(now: now)
         }
     }
 
@@ -110,7 +111,7 @@ package struct LeaderMachine: Sendable {
     package var nextDeadline: Instant {
         switch phase {
         case .steppedDown: .distantFuture
-        case .leading, .retiring: min(nextPass, lease.nextPing, health.nextBeat)
+        case .leading, .retiring: min(nextPass, lease.nextPing, nextBeat)
         default: min(nextPass, phaseDeadline)
         }
     }

@@ -23,13 +23,11 @@ struct ClientConnection: Sendable {
         case closing
     }
 
-    /// Why its next request is not taken, see ``TurnBudget`` and ``RequestIntake``.
+    /// Why its next request is not taken, see ``TurnBudget``.
     enum Delay: Sendable {
         case none, untilTurn
         /// Until all of its requests are answered.
         case untilAnswered
-        /// Until the next of its writes is.
-        case untilWritten
     }
 
     let id: ConnectionID
@@ -44,6 +42,9 @@ struct ClientConnection: Sendable {
     var order = ReplyOrder()
     var share = TurnBudget.Share()
     var delay = Delay.none
+    /// Its next request waits. The socket may still be read for the pings behind that request.
+    var isHeld = false
+    var pings = PingScanner()
     var isReadingPaused = false
     var isQueuedForResume = false
     var isDirty = false
@@ -59,6 +60,11 @@ struct ClientConnection: Sendable {
     var statistics = ConnectionStatistics()
 
     var isClosing: Bool { if case .closing = phase { true } else { false } }
+
+    /// Whether it has its session, and has logged in if the server demands that.
+    var isAdmitted: Bool { if case .established = phase { credentials.isAdmitted } else { false } }
+
+    mutating func nextHeldPing() -> RequestHeader? { pings.next(in: decoder) }
 
     var session: SessionID? {
         switch phase {

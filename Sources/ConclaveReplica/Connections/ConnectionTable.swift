@@ -206,6 +206,7 @@ struct ConnectionTable: Sendable {
     mutating func receive(_ bytes: Span<UInt8>, _ slot: Int) {
         statistics.receivedBytes &+= bytes.count
         slots[slot].decoder.append(bytes)
+        slots[slot].pings.received(byteCount: bytes.count)
     }
 
     /// Cuts the next frame in place. Of one that is too long only the header is there: its sender must hear why it is refused.
@@ -247,16 +248,15 @@ struct ConnectionTable: Sendable {
     // MARK: The order of replies
 
     /// Later requests wait for the reply to this one.
-    mutating func beginWrite(_ request: Request, bytes: Int = 0) {
-        slots[request.slot].order.beganWrite(bytes: bytes)
+    mutating func beginWrite(_ request: Request) {
+        slots[request.slot].order.beganWrite()
         statistics.unanswered &+= 1
     }
 
     /// - Returns: whether the reply is still wanted.
-    mutating func endWrite(_ request: Request, bytes: Int = 0) -> Bool {
+    mutating func endWrite(_ request: Request) -> Bool {
         guard isOpen(request) else { return false }
-        slots[request.slot].order.answeredWrite(bytes: bytes)
-        if slots[request.slot].delay == .untilWritten { slots[request.slot].delay = .none }
+        slots[request.slot].order.answeredWrite()
         statistics.unanswered &-= 1
         return true
     }
@@ -367,25 +367,29 @@ struct ConnectionTable: Sendable {
     // MARK: Back-pressure
 
     /// Whether the connection's next request may be taken.
-    /// - Parameter inProgress: the requests of all connections that wait for a commit or for the leader.
     @inline(__always)
-    func mayProceed(_ slot: Int, inProgress: Int) -> Bool {
-        slots[slot].output.count < Self.outputHighWaterBytes && slots[slot].delay == .none && !isThrottled(inProgress)
-            && (inProgress < options.backPressure.outstandingLimit || slots[slot].order.outstanding == 0)
+    func mayProceed(_ slot: Int, under load: ServerLoad) -> Bool {
+        slots[slot].output.count < Self.outputHighWaterBytes && slots[slot].delay == .none
+            && (load == .normal || load == .high && slots[slot].order.outstanding == 0)
     }
 
-    /// Whether so many are in progress that nobody's requests are taken (`request_throttle_max_requests`).
-    private func isThrottled(_ inProgress: Int) -> Bool {
-        options.backPressure.requestsInProgress > 0 && inProgress >= options.backPressure.requestsInProgress
+    /// Holds back the requests of a connection that may not proceed.
+    /// - Returns: its session, if the pings behind those requests are to be answered meanwhile.
+    mutating func hold(_ slot: Int, under load: ServerLoad) -> SessionID? {
+        let waitingBytes = slots[slot].decoder.pendingBytes
+        if load == .throttled, slots[slot].throttled.bytes == 0 { slots[slot].throttled = (waitingBytes, now) }
+        // The next turn comes soon, and a client that reads no replies would not see the answers.
+        let answersPings =
+            slots[slot].isAdmitted && slots[slot].delay != .untilTurn
+            && slots[slot].output.count < Self.outputHighWaterBytes
+        pause(slot, readsAhead: answersPings && waitingBytes < options.backPressure.readAheadBytes)
+        return answersPings ? slots[slot].session : nil
     }
 
-    /// Pauses a connection that may not proceed.
-    mutating func hold(_ slot: Int, inProgress: Int) {
-        if isThrottled(inProgress), slots[slot].throttled.bytes == 0 {
-            slots[slot].throttled = (slots[slot].decoder.pendingBytes, now)
-        }
-        pause(slot)
-    }
+    mutating func nextHeldPing(_ slot: Int) -> RequestHeader? { slots[slot].nextHeldPing() }
+
+    @inline(__always)
+    mutating func hasAnswered(_ header: RequestHeader, _ slot: Int) -> Bool { slots[slot].pings.hasFound(header) }
 
     /// For how long the throttle has held the frame that was just taken.
     @inline(__always)
@@ -395,7 +399,7 @@ struct ConnectionTable: Sendable {
         return now.milliseconds(since: slots[slot].throttled.since)
     }
 
-    /// Whether the turn has room for a request. If not, its frame is put back, and the connection is not read until its turn has
+    /// Whether the turn has room for a request. If not, its frame is put back, and the connection waits until its turn has
     /// come or its writes are answered.
     @inline(__always)
     mutating func admits(_ request: Request, frame: Range<Int>, cost: @autoclosure () -> Int) -> Bool {
@@ -407,19 +411,13 @@ struct ConnectionTable: Sendable {
         let cost = cost()
         if budget.hasRoom || budget.letsPass(cost) {
             if !isQueued || budget.queues(cost) { return true }
-            putBack(frame, .untilAnswered, slot)
+            slots[slot].delay = .untilAnswered
         } else {
-            putBack(frame, .untilTurn, slot)
+            slots[slot].delay = .untilTurn
             budget.postpone(request.connection)
         }
-        return false
-    }
-
-    /// Leaves the frame that was just cut for later, and reads no more meanwhile.
-    mutating func putBack(_ frame: Range<Int>, _ delay: ClientConnection.Delay, _ slot: Int) {
-        slots[slot].delay = delay
         slots[slot].decoder.putBack(frame)
-        pause(slot)
+        return false
     }
 
     /// No more of the connection's requests are taken for now.
@@ -428,24 +426,30 @@ struct ConnectionTable: Sendable {
     /// The turn of a postponed connection has come.
     mutating func endDelay(_ slot: Int) { slots[slot].delay = .none }
 
-    mutating func pause(_ slot: Int) {
-        guard !exchange(&slots[slot].isReadingPaused, with: true) else { return }
-        actions.append(.pauseReading(slots[slot].id))
+    mutating func pause(_ slot: Int, readsAhead: Bool = false) {
+        slots[slot].isHeld = true
+        setReading(readsAhead, slot)
         if !exchange(&slots[slot].isQueuedForResume, with: true) { paused.append(slots[slot].id) }
     }
 
     mutating func resume(_ slot: Int) {
-        if exchange(&slots[slot].isReadingPaused, with: false) { actions.append(.resumeReading(slots[slot].id)) }
+        slots[slot].isHeld = false
+        setReading(true, slot)
+    }
+
+    private mutating func setReading(_ isReading: Bool, _ slot: Int) {
+        guard exchange(&slots[slot].isReadingPaused, with: !isReading) == isReading else { return }
+        actions.append(isReading ? .resumeReading(slots[slot].id) : .pauseReading(slots[slot].id))
     }
 
     var pausedCount: Int { paused.count }
 
     /// Resumes the connection that was paused first if it may proceed, and else sends it to the back of the queue.
-    mutating func resumeOldest(inProgress: Int) -> Int? {
+    mutating func resumeOldest(under load: ServerLoad) -> Int? {
         guard let id = paused.popFirst(), let slot = slotOfID[id] else { return nil }
-        let waits = slots[slot].isReadingPaused && !slots[slot].isClosing
+        let waits = slots[slot].isHeld && !slots[slot].isClosing
         let isCreating = if case .creating = slots[slot].phase { true } else { false }
-        if waits, isCreating || !mayProceed(slot, inProgress: inProgress) {
+        if waits, isCreating || !mayProceed(slot, under: load) {
             paused.append(id)
             return nil
         }

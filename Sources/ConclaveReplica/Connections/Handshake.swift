@@ -21,7 +21,8 @@ struct Handshake: Sendable {
     }
 
     mutating func expectLeader(withinMilliseconds milliseconds: Int64, now: Instant) {
-        if milliseconds > 0 { expectsLeaderUntil = now.advanced(byMilliseconds: milliseconds) }
+        guard milliseconds > 0 else { return }
+        expectsLeaderUntil = max(expectsLeaderUntil ?? now, now.advanced(byMilliseconds: milliseconds))
     }
 
     mutating func leaderFound(now: Instant) { if expectsLeaderUntil != nil { expectsLeaderUntil = now } }

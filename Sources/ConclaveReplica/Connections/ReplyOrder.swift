@@ -11,17 +11,15 @@ struct ReplyOrder: Sendable {
     /// Writes and syncs, which are only counted.
     private var began = 0
     private var answered = 0
-    /// Of the writes that are not answered yet.
-    private(set) var writeBytes = 0
     private var deferred = RingBuffer<(after: Int, request: Deferred)>()
 
     /// Requests that are not answered yet.
     var outstanding: Int { began &- answered &+ deferred.count }
     var hasDeferred: Bool { !deferred.isEmpty }
 
-    mutating func beganWrite(bytes: Int) { (began, writeBytes) = (began &+ 1, writeBytes &+ bytes) }
+    mutating func beganWrite() { began &+= 1 }
 
-    mutating func answeredWrite(bytes: Int) { (answered, writeBytes) = (answered &+ 1, writeBytes &- bytes) }
+    mutating func answeredWrite() { answered &+= 1 }
 
     mutating func append(_ request: Deferred) { deferred.append((began, request)) }
 

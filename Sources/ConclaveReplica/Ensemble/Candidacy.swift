@@ -30,10 +30,9 @@ struct Candidacy: Sendable {
     private let firstPatienceMilliseconds: Int64
     private let longestPatienceMilliseconds: Int64
     private let leaseMilliseconds: Int64
-    private let hasHeartbeats: Bool
 
     init(_ options: EnsembleOptions, now: Instant) {
-        (leaseMilliseconds, hasHeartbeats) = (options.leaseMilliseconds, options.leaderTimeoutMilliseconds > 0)
+        leaseMilliseconds = options.leaseMilliseconds
         // It may have given a lease just before it was started again.
         boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
         // Busy disks may take half a second.
@@ -42,7 +41,7 @@ struct Candidacy: Sendable {
         longestPatienceMilliseconds = max(firstPatienceMilliseconds, min(options.initMilliseconds, 3_600_000))
     }
 
-    /// How long a server that was elected waits for its disk, or for its followers.
+    /// How long a server that was elected waits at least for its disk, or for its followers. Slow syncs add to that.
     var patienceMilliseconds: Int64 { min(firstPatienceMilliseconds << failures, longestPatienceMilliseconds) }
 
     /// What a learner adds to the heartbeats that its leader may miss. One failure is taken for that of a leader.
@@ -59,6 +58,9 @@ struct Candidacy: Sendable {
             decision != nil && now < boundUntil ? boundUntil : .distantFuture,
             standsAside && now < asideUntil ? asideUntil : .distantFuture)
     }
+
+    /// Whether this server has won the election, and waits for its disk or a lease before it leads.
+    var isElected: Bool { decision?.state == .leading }
 
     /// Whether it has stood aside for long enough, and nobody else was elected.
     func mayStandAgain(now: Instant) -> Bool { standsAside && decision == nil && now >= asideUntil }
@@ -100,11 +102,6 @@ struct Candidacy: Sendable {
             failures = min(failures + 1, 5)
         }
         unreached = leader.map { ($0, unreached?.leader == $0 ? (unreached?.count ?? 0) + 1 : 1) }
-    }
-
-    /// It was elected and has not got to lead.
-    mutating func gaveWay(roundTripMilliseconds: Int64, now: Instant) {
-        if hasHeartbeats { standAside(roundTripMilliseconds: roundTripMilliseconds, now: now) }
     }
 
     mutating func standAside(until end: Instant) { asideUntil = end }

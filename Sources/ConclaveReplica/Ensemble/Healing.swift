@@ -58,7 +58,7 @@ struct Healing: Sendable {
             nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
             return .alert(
                 "cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
-                    + "gone too, acknowledged writes may be lost. To go on without those, run this and restart the server: "
+                    + "gone too, acknowledged writes may be lost. To go on without those, stop the server, run this and start it: "
                     + lastResort)
         }
         guard now >= nextQuestion else { return nil }

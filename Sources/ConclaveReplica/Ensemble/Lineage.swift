@@ -44,12 +44,15 @@ struct Lineage: Sendable {
         }
         let isRecorded = found == stored.record && found != nil && data.soundness == .whole
         if !isRecorded, !wasAlone, data.soundness != .empty { mayHaveMet(others) }
+        if isSuperseded { alarm.callAtOnce(about: nil) }
     }
 
     // MARK: The record
 
     var greeting: HistoryGreeting {
-        HistoryGreeting(id: record.claim.settledID, hadOneVoter: record.company != .ensemble, met: record.met)
+        var greeting = HistoryGreeting(id: claim.settledID, hadOneVoter: record.company != .ensemble, met: record.met)
+        greeting.ancestors = record.ancestors
+        return greeting
     }
 
     mutating func mayHaveMet(_ servers: [ServerID]) {
@@ -60,6 +63,13 @@ struct Lineage: Sendable {
 
     /// The record, if the disk has another.
     mutating func takeUnsaved() -> HistoryRecord? { exchange(&saved, with: record) == record ? nil : record }
+
+    /// The record as ``joined(_:)`` will leave it; `nil` if the trail is not new.
+    func changedRecord(with trail: EpochTrail) -> HistoryRecord? {
+        var next = record
+        next.trail = trail
+        return next == record ? nil : next
+    }
 
     var claim: HistoryClaim {
         get { record.claim }
@@ -91,27 +101,41 @@ struct Lineage: Sendable {
 
     // MARK: Other histories
 
+    /// Whether the operator has replaced this history by another, so that its data are stale.
+    var isSuperseded: Bool { record.successor != nil }
+
+    mutating func supersede(by rival: RivalAlarm.Rival) {
+        record.successor = rival.id
+        alarm.callAtOnce(about: rival)
+    }
+
     /// - Returns: what to tell the operator, now and then.
-    mutating func met(_ id: HistoryID, of other: ServerID, isInTheWay: Bool, now: Instant) -> ServerEvent? {
-        guard alarm.met(id, of: other, isInTheWay: isInTheWay, now: now), let own = claim.settledID else { return nil }
+    mutating func met(_ rival: RivalAlarm.Rival, isInTheWay: Bool, own last: HistoryGreeting.LastWrite, now: Instant)
+        -> ServerEvent?
+    {
+        guard alarm.met(rival, isInTheWay: isInTheWay, now: now), let own = claim.settledID else { return nil }
         return ServerEvent(
             .warning,
-            "cluster id mismatch: server \(other) has history \(id), and this one \(own): they do not vote together, and both keep their files"
+            "cluster id mismatch: \(rival), and this one \(own) (\(last)): they do not vote together, and both keep their files"
         )
     }
 
     /// For a server without a leader: what to tell the operator, now and then.
-    mutating func alert(now: Instant) -> ServerEvent? {
+    mutating func alert(own last: HistoryGreeting.LastWrite, now: Instant) -> ServerEvent? {
         guard now >= alarm.nextCall else { return nil }
         alarm.called(now: now)
-        guard let (other, id) = alarm.rival, let own = claim.settledID else { return nil }
-        return ServerEvent(
-            .error,
-            "has no leader: its history is \(own), and that of server \(other) is \(id). Start the servers that are down. "
-                + "To go on with \(id), stop this server, run this and start it: \(stored.commandToGiveUp(own)). "
-                + "To go on with \(own), leave this server running, stop all of other histories, move their files aside "
-                + "in the same way, make an empty file \(FileName.acceptLoss) in their dataDir, and start them",
-            .cannotHeal)
+        guard let own = claim.settledID, let other = record.successor ?? alarm.rival?.id else { return nil }
+        let sides = "its history is \(own) (\(last))" + (alarm.rival.map { ", and \($0)" } ?? "")
+        let giveUp = "stop this server, run this and start it: \(stored.command(.giveUp))"
+        let advice =
+            if isSuperseded {
+                "History \(other) has replaced \(own), so this copy is stale. To join \(other), \(giveUp)"
+            } else if record.ancestors.contains(other) {
+                "History \(own) has replaced \(other). Run 'conclave data give-up' on each server that still has \(other)"
+            } else {
+                "Start the servers that are down, or choose a history as docs/ClusterID.md describes. To join \(other), \(giveUp)"
+            }
+        return ServerEvent(.error, "has no leader: \(sides). \(advice)", .cannotHeal)
     }
 
     // MARK: What is certain
@@ -159,7 +183,7 @@ struct Lineage: Sendable {
         defer { (parting, isWrong) = (nil, false) }
         guard keeping == .everything else { return isWrong }
         (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochTrail())
-        if !knowsIDs { record.claim = .unnamed }
+        if !knowsIDs { (record.claim, record.ancestors) = (.unnamed, []) }
         return true
     }
 

@@ -2,49 +2,51 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Cuts a connection's next request from its input, unless the turn or the server's memory has no room for it.
-///
-/// Only a connection that has used its own share waits for memory. The others must be read: the pings that keep their sessions are
-/// behind their writes.
-struct RequestIntake: Sendable {
-    private let outstandingBytes: Int
-    private let shareBytes: Int
-
-    init(_ options: ServerOptions) {
-        outstandingBytes = options.backPressure.outstandingBytes
-        shareBytes = options.backPressure.outstandingBytes / 32
+/// Cuts a connection's requests from its input.
+enum RequestIntake {
+    /// - Returns: the next request, its body and the length of its frame; `nil` if none has arrived, or the turn has no
+    ///   room for it. Of a frame that is too long only the header is there.
+    @inline(__always)
+    static func next(
+        on slot: Int, of session: SessionID, in tree: borrowing DataTree, _ connections: inout ConnectionTable
+    ) -> (request: Request, body: ByteReader, bytes: Int)? {
+        while let (frame, bytes) = connections.nextFrame(slot) {
+            var body = ByteReader(connections[slot].decoder.buffer, in: frame)
+            guard let header = try? RequestHeader(from: &body) else {
+                connections.close(slot, .badRequest("a frame of \(frame.count) bytes is too short for a header"))
+                return nil
+            }
+            if connections.hasAnswered(header, slot) {
+                _ = connections.throttledMilliseconds(frameBytes: bytes, slot)
+                continue
+            }
+            let request = request(header, on: slot, of: session, &connections)
+            let cost = request.cost(frameBytes: frame.count)
+            if bytes == frame.count,
+                !connections.admits(request, frame: frame, cost: cost + request.costOfReply(body, in: tree))
+            {
+                return nil
+            }
+            connections.budget.spend(cost)
+            connections.count(request.operation, slot)
+            return (request, body, bytes)
+        }
+        return nil
     }
 
-    /// - Parameter bytesInProgress: of the writes of all connections that wait for a commit.
-    /// - Returns: the request, its body and the length of its frame. Of a frame that is too long only the header is there.
+    /// The next ping or heartbeat that waits behind the held requests of a connection.
+    static func nextHeldPing(on slot: Int, of session: SessionID, _ connections: inout ConnectionTable) -> Request? {
+        guard let header = connections.nextHeldPing(slot) else { return nil }
+        connections.count(header.operation, slot)
+        return request(header, on: slot, of: session, &connections)
+    }
+
     @inline(__always)
-    func next(
-        on slot: Int, of session: SessionID, in tree: borrowing DataTree, bytesInProgress: Int,
-        _ connections: inout ConnectionTable
-    ) -> (request: Request, body: ByteReader, bytes: Int)? {
-        guard let (frame, bytes) = connections.nextFrame(slot) else { return nil }
-        var body = ByteReader(connections[slot].decoder.buffer, in: frame)
-        guard let header = try? RequestHeader(from: &body) else {
-            connections.close(slot, .badRequest("a frame of \(frame.count) bytes is too short for a header"))
-            return nil
-        }
-        let request = Request(
+    private static func request(
+        _ header: RequestHeader, on slot: Int, of session: SessionID, _ connections: inout ConnectionTable
+    ) -> Request {
+        Request(
             slot: slot, connection: connections[slot].id, session: session, xid: header.xid,
             operation: header.operation, received: connections.now)
-        let cost = request.cost(frameBytes: frame.count)
-        if bytes == frame.count {
-            if bytesInProgress >= outstandingBytes, connections[slot].order.writeBytes > shareBytes,
-                request.operation.isWrite
-            {
-                connections.putBack(frame, .untilWritten, slot)
-                return nil
-            }
-            guard connections.admits(request, frame: frame, cost: cost + request.costOfReply(body, in: tree)) else {
-                return nil
-            }
-        }
-        connections.budget.spend(cost)
-        connections.count(request.operation, slot)
-        return (request, body, bytes)
     }
 }

@@ -111,7 +111,7 @@ struct Leading: Sendable {
             if !isPing { member.server.metrics.revalidations += 1 }
             revalidate(session, of: link, timeoutMilliseconds: timeout, isPing: isPing, &member)
         case .saveAcceptedEpoch(let epoch): member.storage.add(.saveAcceptedEpoch(epoch))
-        case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch)
+        case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: hub.machine.naming?.trail)
         case .saveClaim(let claim): member.updateLineage { $0.claim = claim }
         case .adopt(let configuration, let next):
             // If another server leads under it, the machine steps down when its learners have heard of it.
@@ -131,7 +131,6 @@ struct Leading: Sendable {
             member.actions.log(.info, "server \(id) is up to date")
         case .standAside:
             member.candidacy.standAside(roundTripMilliseconds: member.elector.roundTripMilliseconds, now: member.now)
-        case .starved: member.elector.starved(now: member.now)
         case .send, .sendLater, .close, .needSnapshot, .needHistory, .touched, .log, .stepDown:
             hub.perform(action, &member)
         }
@@ -186,12 +185,11 @@ struct Leading: Sendable {
     // MARK: Time
 
     func nextDeadline(_ member: Member) -> Instant {
-        guard hub.machine.phase < .leading else { return hub.machine.nextDeadline }
-        return min(hub.machine.nextDeadline, min(stallDeadline(member), gatheringDeadline(member)))
+        let deadline = min(hub.machine.nextDeadline, member.healthDeadline)
+        return hub.machine.phase < .leading ? min(deadline, gatheringDeadline(member)) : deadline
     }
 
-    /// A leader whose disk is behind by `syncLimit` steps down if the others can go on without it. So does one that was elected and
-    /// does not get to lead: it answers pulses all the while, so nobody else can tell.
+    /// A leader that is too slow, or that its followers cannot reach, still answers pulses. So it has to notice that itself.
     /// - Returns: why the role ends, if it does.
     mutating func tick(_ member: inout Member) -> String? {
         let (now, roundTrip) = (member.now, member.elector.roundTripMilliseconds)
@@ -200,27 +198,15 @@ struct Leading: Sendable {
         if now >= hub.machine.nextDeadline {
             hub.machine.tick(now: now, extraBeats: member.extraBeats(roundTripMilliseconds: roundTrip))
         }
-        if let since = member.storage.backlog.waitsSince,
-            now.milliseconds(since: since) >= member.options.syncMilliseconds, hub.machine.isDispensable
-        {
-            return Self.steppingDown + member.diskStall(since: since)
+        if let reason = member.checkHealth(isDispensable: hub.machine.phase < .leading || hub.machine.isDispensable) {
+            return Self.steppingDown + reason
         }
-        let isStalled = now >= stallDeadline(member)
-        guard isStalled || now >= gatheringDeadline(member), let since = member.candidacy.attemptSince else {
-            return nil
-        }
-        member.candidacy.gaveWay(roundTripMilliseconds: roundTrip, now: now)
-        if isStalled { return Self.steppingDown + member.diskStall(since: member.diskWaitsSince) }
+        guard now >= gatheringDeadline(member), let since = member.candidacy.attemptSince else { return nil }
+        member.candidacy.standAside(roundTripMilliseconds: roundTrip, now: now)
         let ports =
             member.membership.configuration.member(member.options.myID)?.addresses.map { "\($0.quorumPort)" } ?? []
         return Self.steppingDown + "no quorum has connected to the quorum port \(ports.joined(separator: ", ")) within "
             + "\(now.milliseconds(since: since)) ms"
-    }
-
-    private func stallDeadline(_ member: Member) -> Instant {
-        guard member.candidacy.attemptSince != nil, hub.machine.phase < .leading, member.elector.machine.isDispensable
-        else { return .distantFuture }
-        return member.stallDeadline
     }
 
     /// Only where a quorum of the voters answers pulses: those of the reference may pause for longer.
@@ -233,7 +219,8 @@ struct Leading: Sendable {
             member.membership.configuration.isQuorum({ $0 == options.myID || elector.monitor.settings(of: $0) != nil })
         else { return .distantFuture }
         // A server that the others need may be ahead of them, and then nobody else can lead.
-        let patience = member.candidacy.patienceMilliseconds * (elector.machine.isDispensable ? 1 : 4)
+        let least = member.candidacy.patienceMilliseconds * (elector.machine.othersFormQuorum() ? 1 : 4)
+        let patience = max(least, member.diskAllowanceMilliseconds)
         let isChosen = options.maximumWaitForEpochMilliseconds > EnsembleOptions.defaultWaitForEpochMilliseconds
         return since.advanced(byMilliseconds: max(patience, isChosen ? options.maximumWaitForEpochMilliseconds : 0))
             .advanced(byMilliseconds: (2 + options.handshakeRoundTrips) * elector.roundTripMilliseconds)

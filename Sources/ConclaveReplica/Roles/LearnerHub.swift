@@ -54,7 +54,7 @@ struct LearnerHub: Sendable {
         case .touched(_, let touches): member.server.touched(touches, at: member.moment)
         case .log(let event): member.actions.append(.log(event))
         case .saveAcceptedEpoch, .saveCurrentEpoch, .saveClaim, .adopt, .activate, .commit, .forwarded, .revalidate,
-            .synchronised, .standAside, .starved, .stepDown:
+            .synchronised, .standAside, .stepDown:
             break
         }
     }

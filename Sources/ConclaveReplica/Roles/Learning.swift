@@ -150,8 +150,8 @@ struct Learning: Sendable {
             machine.tick(now: now, extraBeats: member.extraBeats(roundTripMilliseconds: roundTrip))
         }
         if let deadline = relay?.machine.nextDeadline, now >= deadline { relay?.machine.tick(now: now) }
-        return now >= stallDeadline(member)
-            ? "follows no longer: " + member.diskStall(since: member.storage.backlog.waitsSince) : nil
+        guard now >= stallDeadline(member) else { return nil }
+        return "follows no longer: disk stall: a write has waited \(member.options.syncMilliseconds) ms for its sync"
     }
 
     /// The leader's history is on the disk. An older change of which that leader knows nothing will never be committed.
@@ -233,7 +233,7 @@ struct Learning: Sendable {
         case .send(let bytes): if let link { member.actions.append(.link(.send(link, bytes))) }
         case .askForPulse: member.elector.ask(machine.leader, now: now)
         case .saveAcceptedEpoch(let epoch): member.promise(epoch)
-        case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch)
+        case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: machine.offer?.trail)
         case .saveClaim(let claim):
             member.updateLineage { $0.claim = claim }
             relay?.machine.announce(claim)

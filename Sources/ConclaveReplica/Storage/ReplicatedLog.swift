@@ -20,6 +20,8 @@ struct ReplicatedLog: Sendable {
     /// The newest committed transactions.
     private(set) var recent: CommittedLog
     private var uncommitted = RingBuffer<Proposal>()
+    /// The end of the history at the start, for when ``recent`` is empty.
+    var recoveredWrite: HistoryGreeting.LastWrite?
 
     /// - Parameter recent: the newest transactions, as far as they are known.
     init(endingAt last: Zxid, recent: [Proposal], acceptedEpoch: Int64, currentEpoch: Int64, _ options: EnsembleOptions)
@@ -31,6 +33,13 @@ struct ReplicatedLog: Sendable {
         self.recent = CommittedLog(
             after: recent.first.map { Zxid(rawValue: $0.zxid.rawValue - 1) } ?? last, options: options)
         for proposal in recent { self.recent.append(proposal) }
+    }
+
+    var lastWrite: HistoryGreeting.LastWrite {
+        guard let last = uncommitted.last ?? (recent.isEmpty ? nil : recent[recent.count - 1]) else {
+            return .init(lastLogged, at: recoveredWrite?.zxid == lastLogged ? recoveredWrite?.time : nil)
+        }
+        return .init(last.zxid, at: WallTime(milliseconds: last.header.timeMilliseconds))
     }
 
     /// Whether the own disk has everything up to a transaction that this server has applied. The begin of an epoch is none, and

@@ -33,6 +33,7 @@ struct Snapshotter: Sendable {
     }
 
     var isDue: Bool
+    var logSize: LogSizeLimit
     /// The next snapshot, or the one being made, takes the place of the history.
     private(set) var replacesHistory = false
     /// Until when snapshots wait for room on the disk.
@@ -48,12 +49,14 @@ struct Snapshotter: Sendable {
     private var waiters: [LinkID] = []
     /// What the next start would have to replay, and to read: the last snapshot and the log after it.
     private var transactionsToReplay: Int
-    private var bytesToLoad: Int
+    private var snapshotBytes: Int
+    private var logBytes = 0
 
     init(_ rules: StorageRules, of server: ServerID, replayed: Int, treeBytes: Int) {
         self.rules = rules
         worthPercent = 140 + 5 * Int(server.rawValue.magnitude % 5)
-        (transactionsToReplay, bytesToLoad) = (replayed, treeBytes)
+        logSize = LogSizeLimit(rules)
+        (transactionsToReplay, snapshotBytes) = (replayed, treeBytes)
         // Tools and backups take the newest snapshot for what the server holds.
         isDue = replayed > 0
     }
@@ -66,12 +69,13 @@ struct Snapshotter: Sendable {
 
     // MARK: Causes
 
-    mutating func logged(bytes: Int) { bytesToLoad += bytes }
+    mutating func logged(bytes: Int) { logBytes += bytes }
 
     /// The log of a tree that only grows is hardly longer than its snapshot would be.
     mutating func synced(replay: Int, isDue: Bool, treeBytes: Int) {
         transactionsToReplay = replay
-        if isDue, job == nil, !rules.snapshotsInProportion || bytesToLoad > treeBytes / 100 * worthPercent {
+        guard job == nil, isDue || logBytes > logSize.bytes(treeBytes: treeBytes) else { return }
+        if isDue && !rules.snapshotsInProportion || snapshotBytes + logBytes > treeBytes / 100 * worthPercent {
             self.isDue = true
         }
     }
@@ -95,9 +99,9 @@ struct Snapshotter: Sendable {
     mutating func begin(_ tree: inout DataTree, _ storage: inout StorageScheduler) -> Progress {
         let plan = tree.beginSnapshot()
         let tables = SnapshotEncoder.tables(plan)
-        (serial, isDue, transactionsToReplay, bytesToLoad) = (serial + 1, false, 0, tree.snapshotBytes)
+        (serial, isDue, transactionsToReplay, snapshotBytes, logBytes) = (serial + 1, false, 0, tree.snapshotBytes, 0)
         job = Job(plan: plan, tables: tables[...], readers: waiters.map { ($0, 0) })
-        request(.begin(zxid: plan.zxid, bytes: tables.count + bytesToLoad), &storage)
+        request(.begin(zxid: plan.zxid, bytes: tables.count + snapshotBytes), &storage)
         return .began(exchange(&waiters, with: []), plan.zxid)
     }
 

@@ -10,6 +10,7 @@ package struct StoragePerformer<D: Disk> {
     private let treeOptions: TreeOptions
     private let ensemble: EnsembleOptions
     private let rules: StorageRules
+    private var bytesUntilMeasurement = 0
 
     /// - Parameter store: recovered.
     package init(_ store: Store<D>, for replica: borrowing ReplicaMachine) {
@@ -31,13 +32,16 @@ package struct StoragePerformer<D: Disk> {
     package mutating func perform(_ request: StorageRequest) throws(StorageError) -> StorageReport? {
         switch request {
         case .append(let batch):
-            let receipt = try store.append(LogBatch(batch))
-            return .appended(receipt, isSnapshotDue: store.isSnapshotDue, replay: store.transactionsSinceSnapshot)
+            let entries = LogBatch(batch)
+            let receipt = try store.append(entries)
+            return .appended(
+                receipt, isSnapshotDue: store.isSnapshotDue, replay: store.transactionsSinceSnapshot,
+                space: measureSpace(afterBytes: entries.byteCount))
         case .saveAcceptedEpoch(let epoch):
             try store.setAcceptedEpoch(epoch)
             return .acceptedEpochSaved(epoch)
-        case .saveCurrentEpoch(let epoch):
-            try store.setCurrentEpoch(epoch)
+        case .saveCurrentEpoch(let epoch, let next):
+            try store.setCurrentEpoch(epoch, nextHistory: next)
             return .currentEpochSaved(epoch)
         case .saveHistory(let record):
             try store.save(record)
@@ -63,6 +67,14 @@ package struct StoragePerformer<D: Disk> {
             try store.close()
             return nil
         }
+    }
+
+    /// Measures after every 256 KiB of log. A batch counts as at least 4 KiB, because other programs fill disks too.
+    private mutating func measureSpace(afterBytes bytes: Int) -> DiskSpace? {
+        bytesUntilMeasurement -= max(bytes, 4 << 10)
+        guard bytesUntilMeasurement < 0 else { return nil }
+        bytesUntilMeasurement = 256 << 10
+        return store.logSpace
     }
 
     private mutating func perform(_ request: SnapshotStep) throws(StorageError) -> SnapshotReport {
@@ -125,6 +137,10 @@ package struct StorageRules: Sendable {
     package var purgeMilliseconds: Int64 = 0
     /// Whether they are removed after each snapshot.
     package var purgesAfterSnapshots = false
+    /// How many snapshots a purge leaves.
+    package var retainedSnapshots = 3
+    /// While the disk has room, a log shorter than this causes no snapshot by its size.
+    package var shortLogBytes = 64 << 20
     /// Whether a snapshot that is due waits until it spares the next start about a third of its reading.
     package var snapshotsInProportion = false
     /// A server that ends writes a snapshot if its next start would have to replay more transactions.

@@ -12,8 +12,8 @@ package enum StorageRequest: Sendable {
     /// Write and sync.
     case append([Proposal])
     case saveAcceptedEpoch(Int64)
-    case saveCurrentEpoch(Int64)
-    case saveHistory(HistoryRecord)
+    indirect case saveCurrentEpoch(Int64, nextHistory: HistoryRecord? = nil)
+    indirect case saveHistory(HistoryRecord)
     /// Note how far the history is committed. Nobody waits for it.
     case noteCommitted(Zxid)
     /// Cut the history behind a transaction, or nowhere if it is `nil`, and read it again.
@@ -73,7 +73,8 @@ package enum SnapshotStep: Sendable {
 /// What became of a request.
 package enum StorageReport: Sendable {
     /// - Parameter replay: how many transactions a start would have to replay now.
-    case appended(DurableReceipt, isSnapshotDue: Bool, replay: Int)
+    /// - Parameter space: the space on the log's volume, if it has been measured for this batch.
+    case appended(DurableReceipt, isSnapshotDue: Bool, replay: Int, space: DiskSpace? = nil)
     case acceptedEpochSaved(Int64)
     case currentEpochSaved(Int64)
     case historySaved

@@ -8,7 +8,7 @@ import ConclaveWire
 package enum StorageStep: Sendable {
     case append(Proposal)
     case saveAcceptedEpoch(Int64)
-    case saveCurrentEpoch(Int64)
+    indirect case saveCurrentEpoch(Int64, nextHistory: HistoryRecord? = nil)
     indirect case saveHistory(HistoryRecord)
     /// Cut it after a transaction, if one is given, and read it again.
     case reload(cuttingTo: Zxid?)
@@ -35,6 +35,8 @@ struct StorageScheduler: Sendable {
     private(set) var backlog = DiskBacklog()
     /// When storage was given the short write that it is busy with; `nil` if there is none.
     private(set) var writesSince: Instant?
+    /// How long the slowest of the recent writes took. It fades by a sixteenth with each faster write.
+    private(set) var slowestSyncMilliseconds: Int64 = 0
     private(set) var isStopping = false
     private(set) var isClosed = false
 
@@ -116,7 +118,7 @@ struct StorageScheduler: Sendable {
         case nil: request(.append(takeBatch()))
         case .append(let proposal): preconditionFailure("transaction \(proposal.zxid) was added as a step")
         case .saveAcceptedEpoch(let epoch): request(.saveAcceptedEpoch(epoch))
-        case .saveCurrentEpoch(let epoch): request(.saveCurrentEpoch(epoch))
+        case .saveCurrentEpoch(let epoch, let next): request(.saveCurrentEpoch(epoch, nextHistory: next))
         case .saveHistory(let record): request(.saveHistory(record))
         case .reload(let zxid): request(.reload(cuttingTo: zxid))
         case .beginHealing: request(.beginHealing)
@@ -137,7 +139,11 @@ struct StorageScheduler: Sendable {
     }
 
     /// Storage has done the step that it was given.
-    mutating func stepDone() {
+    /// - Parameter now: `nil` if the duration of the step says nothing about the disk.
+    mutating func stepDone(now: Instant? = nil) {
+        if let now, let writesSince {
+            slowestSyncMilliseconds = max(now.milliseconds(since: writesSince), slowestSyncMilliseconds * 15 / 16)
+        }
         if isChanging { changes -= 1 }
         (isChanging, isBusy, writesSince) = (false, false, nil)
         guard !batches.given.isEmpty else { return }

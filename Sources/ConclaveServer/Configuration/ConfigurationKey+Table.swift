@@ -107,10 +107,11 @@ extension ConfigurationKey {
             "connections in all; 0 for as many as there are file descriptors"),
         .property(
             "globalOutstandingLimit", .limit(\.outstandingRequestLimit, unit: "requests"), "1000",
-            "requests in progress; while there are more, the server reads only from clients that wait for nothing"),
+            "requests in progress; beyond that, clients with unanswered requests wait, and only their pings are answered"
+        ),
         .property(
             "request_throttle_max_requests", .limit(\.requestsInProgress, unit: "requests, 0 for no limit"), "0",
-            "requests in progress; while there are as many, nobody's are taken. 0 for no such rule"),
+            "requests in progress; while there are as many, only pings are answered. 0 for no such rule"),
         .property(
             "throttled_op_wait_time", .limit(\.longestWaitMilliseconds, unit: "milliseconds, 0 for no limit"), "0",
             "refuse a request with `ThrottledOp` if it has waited longer for that; 0 for never"),

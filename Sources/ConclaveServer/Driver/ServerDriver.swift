@@ -200,7 +200,8 @@ final class ServerDriver {
     /// Storage is gone, and with it everything that could be promised: nothing in flight is answered.
     private func fail(_ error: StorageError) {
         let failure = ZooKeeperError(.storageFailure, path: error.file, message: error.description)
-        note(.error, "storage failed, the server shuts down: \(error)", .failed)
+        let advice = error.code == .full ? ". " + configuration.storageRules.adviceOnSpace : ""
+        note(.error, "storage failed, the server shuts down: \(error)\(advice)", .failed)
         isStopping = true
         stopAccepting()
         peers?.close()

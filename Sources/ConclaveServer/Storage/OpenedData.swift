@@ -51,6 +51,7 @@ struct OpenedData {
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,
             options: configuration.storageOptions(seed: seed))
         do throws(StorageError) {
+            var warnings = try carryOutDecisions(configuration, on: disk, seed: seed)
             var found = MemberData()
             if let ensemble = configuration.ensemble, let id = ensemble.myID {
                 let empty = loader
@@ -71,7 +72,7 @@ struct OpenedData {
                 found = try store.recoverAlone(into: &loader)
             }
             try refuse(loader.problems)
-            var warnings = found.recovered.warnings + loader.problems.map(\.description)
+            warnings += found.recovered.warnings + loader.problems.map(\.description)
             warnings += Set([configuration.dataDirectory, configuration.logDirectory]).sorted().compactMap(exposure)
             warnings += loader.digestMismatches.map {
                 "replaying \($0.zxid): digest mismatch: found \($0.found), the log says \($0.expected)"
@@ -88,6 +89,19 @@ struct OpenedData {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)
         }
+    }
+
+    /// - Returns: warnings that tell what was done.
+    private static func carryOutDecisions(_ configuration: ServerConfiguration, on disk: FileDisk, seed: UInt64)
+        throws(StorageError) -> [String]
+    {
+        var decisions = PendingDecisions(
+            dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory, disk: disk)
+        let lists = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
+        let ensemble = configuration.ensemble
+        let voters = (ensemble?.configuration.voters ?? []) + (ensemble?.pending?.voters ?? [])
+        return try decisions.carryOut(
+            hasOtherVoters: voters.contains { $0 != ensemble?.myID }, storedLists: [lists.next, lists.main], seed: seed)
     }
 
     /// A warning if other users can read snapshots or logs.
@@ -143,12 +157,20 @@ struct OpenedData {
 }
 
 extension ServerConfiguration {
+    /// Whether the operator has decided that this server leaves its ensemble, so that its stored list does not count.
+    var continuesAlone: Bool {
+        var disk = FileDisk()
+        // The start says what is wrong with a folder that cannot be read.
+        return (try? disk.exists(PathText.join(dataDirectory, Decision.continueAlone.fileName))) == true
+    }
+
     var storageRules: StorageRules {
         var rules = StorageRules()
         rules.batchLimit = maximumBatchSize
         rules.purgeMilliseconds = Int64(purgeIntervalSeconds) * 1_000
         rules.purgesAfterSnapshots = purgesAfterSnapshots
         rules.snapshotsInProportion = snapshotsInProportion
+        rules.retainedSnapshots = retainedSnapshots
         rules.replayLimit = snapshotEvery / 10
         return rules
     }

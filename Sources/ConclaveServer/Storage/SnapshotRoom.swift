@@ -10,8 +10,8 @@ struct SnapshotRoom: Sendable {
     /// Where snapshots lie.
     let directory: String
 
-    /// What logs and epochs keep.
-    static let logBytes: Int64 = 16 << 20
+    /// The room that the log keeps. A small snapshot leaves less, because only snapshots let a purge free a full disk.
+    static func logBytes(besideSnapshotOf bytes: Int64) -> Int64 { min(16 << 20, max(1 << 20, bytes)) }
     /// A snapshot is written and read back while a log begins; a few more are for others.
     static let descriptorCount = 8
 
@@ -28,7 +28,7 @@ struct SnapshotRoom: Sendable {
             return "\(error)"
         }
         do throws(DiskError) {
-            let needed = bytes + Self.logBytes
+            let needed = bytes + Self.logBytes(besideSnapshotOf: bytes)
             if try FileDisk().hasRoom(for: needed, in: directory) { return nil }
             return "\(directory) has no room for \(needed >> 20) MiB" + advice
         } catch {

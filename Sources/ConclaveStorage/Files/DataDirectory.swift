@@ -30,6 +30,15 @@ struct DataDirectory: Sendable {
     var confirmedPath: String { PathText.join(logs, FileName.confirmed) }
     var mendingPath: String { PathText.join(logs, FileName.mending) }
 
+    /// The name for the next numbered folder in `conclave.replaced`.
+    func nextReplacedNumber<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) -> Int {
+        var number = 1
+        for folder in folders.map(Self.replaced) where try volume.exists(folder) {
+            for name in try volume.list(folder) { number = max(number, Int(Int32(name) ?? 0) + 1) }
+        }
+        return number
+    }
+
     /// Makes what is missing, and refuses a layout that would hide files.
     func prepare<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) {
         try volume.createDurableDirectory(snapshots)

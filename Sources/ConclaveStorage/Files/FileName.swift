@@ -8,7 +8,7 @@ import ConclaveCore
 /// <dataDir>/version-2/acceptedEpoch, currentEpoch
 /// <dataDir>/version-2/conclave.member, conclave.healing, conclave.damaged/
 /// <dataDir>/version-2/conclave.history, conclave.replaced/
-/// <dataDir>/conclave.accept-loss     a person lets the server vote although it has lost data
+/// <dataDir>/conclave.accept-loss, conclave.continue-alone, conclave.give-up     see ``Decision``
 /// <dataLogDir>/initialize            an empty start is allowed
 /// <dataLogDir>/version-2/log.<zxid>
 /// <dataLogDir>/version-2/conclave.committed, conclave.replaced/
@@ -39,7 +39,7 @@ package enum FileName {
     package static let replaced = "conclave.replaced"
     /// The copy of a log that is being mended.
     package static let mending = "conclave.mending"
-    package static let acceptLoss = "conclave.accept-loss"
+    package static let acceptLoss = Decision.acceptLoss.fileName
     /// Files with this ending are being written; a crash leaves them behind.
     package static let temporarySuffix = ".tmp"
 

@@ -58,6 +58,10 @@ package struct Volume<D: Disk> {
         do { try disk.synchronize(file) } catch { throw StorageError(error) }
     }
 
+    mutating func synchronize(files: [D.File], directories: [String] = []) throws(StorageError) {
+        do { try disk.synchronize(files: files, directories: directories) } catch { throw StorageError(error) }
+    }
+
     package mutating func rename(_ path: String, to newPath: String) throws(StorageError) {
         do { try disk.rename(path, to: newPath) } catch { throw StorageError(error) }
     }
@@ -143,19 +147,28 @@ package struct Volume<D: Disk> {
     /// Replaces a small file: write beside it, sync, rename, sync the folder. After a crash the file is the old or the new.
     package mutating func publish(_ bytes: [UInt8], as name: String, in directory: String) throws(StorageError) {
         let path = PathText.join(directory, name)
-        let temporary = path + FileName.temporarySuffix
-        if try exists(temporary) { try remove(temporary) }
-        let file = try create(temporary)
-        do throws(StorageError) {
-            try write(file, bytes.span, at: 0)
-            try synchronize(file)
-        } catch {
-            close(file)
-            throw error
-        }
-        close(file)
-        try rename(temporary, to: path)
+        try writeTemporaries([(path, bytes)])
+        try rename(path + FileName.temporarySuffix, to: path)
         try synchronizeDirectory(directory)
+    }
+
+    /// Writes the temporary files that are to replace some files, and syncs them all at the same time.
+    ///
+    /// - Parameter other: an existing file that is synced together with them.
+    mutating func writeTemporaries(_ contents: [(path: String, bytes: [UInt8])], syncing other: String? = nil)
+        throws(StorageError)
+    {
+        var files: [D.File] = []
+        defer { for file in files { close(file) } }
+        for (path, bytes) in contents {
+            let temporary = path + FileName.temporarySuffix
+            if try exists(temporary) { try remove(temporary) }
+            let file = try create(temporary)
+            files.append(file)
+            try write(file, bytes.span, at: 0)
+        }
+        if let other { files.append(try openForWriting(other)) }
+        try synchronize(files: files)
     }
 }
 

@@ -30,6 +30,21 @@ struct MemberRecord: Equatable, Sendable {
         return epochs.accepted > accepted || epochs.current <= current.upperBound
     }
 
+    /// Prepares for the adoption of an epoch, while the history ends with `last`.
+    mutating func expect(_ epoch: Int64, after last: Zxid) {
+        current = min(current.lowerBound, epoch)...max(current.upperBound, epoch)
+        if last.rawValue <= epoch << 32 { joints.expect(UInt32(truncatingIfNeeded: epoch), after: last) }
+    }
+
+    /// Stores the record durably. An existing record is overwritten in place, which needs no free space.
+    func store<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) {
+        guard try Self.read(in: folder, &volume) != nil else {
+            return try volume.publish(bytes, as: FileName.member, in: folder)
+        }
+        try write(in: folder, syncs: true, &volume)
+        try volume.synchronizeDirectory(folder)
+    }
+
     /// `nil` if there is none, or it is damaged itself: then it proves nothing.
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> MemberRecord? {
         guard let bytes = try volume.readSmallFile(PathText.join(folder, FileName.member)), bytes.count == byteCount
@@ -86,6 +101,13 @@ struct EpochJoints: Equatable, Sendable {
     private(set) var all: [Joint] = []
 
     mutating func add(_ joint: Joint) { all = all.filter { $0.epoch != joint.epoch }.suffix(Self.limit - 1) + [joint] }
+
+    /// Adds the joint of an epoch that has no transaction yet. Earlier epochs that never got one are dropped, so that
+    /// a series of elections does not displace the joints of the log.
+    mutating func expect(_ epoch: UInt32, after last: Zxid) {
+        all.removeAll { $0.epoch > last.epoch }
+        add(Joint(epoch: epoch, before: last))
+    }
 
     /// `nil` if that is not known.
     func predecessor(of zxid: Zxid) -> Zxid? {

@@ -15,7 +15,6 @@ extension Store {
     }
 
     private var stagePath: String { directory.snapshotPath(FileName.healing) }
-    private var consentPath: String { PathText.join(directory.root, FileName.acceptLoss) }
 
     /// Takes the place of ``recover(into:)``, and reads the epochs. After damage the target is as it was.
     ///
@@ -26,17 +25,17 @@ extension Store {
         try begin(in: .closed)
         do throws(StorageError) {
             try directory.prepare(&volume)
-            let acceptsLoss = try volume.exists(consentPath)
+            let acceptsLoss = try Decision.acceptLoss.isPending(in: directory, &volume)
             let isFounder = try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
             if try stage() == .moving { try moveAside() }
             var data = try examine(server, into: &target)
             if acceptsLoss {
                 if data.soundness != .whole { data = try acceptLoss(server, data, into: &target) }
-                try forgetConsent()
+                try Decision.acceptLoss.remove(from: directory, &volume)
             }
             if isFounder || acceptsLoss, data.soundness == .empty { data.soundness = .whole }
-            data.lineage = try lineage(try HistoryRecord.read(in: directory.snapshots, &volume))
-            data.lastResort = "touch " + PathText.quoted(consentPath)
+            data.lineage = try StoredLineage(in: directory, seed: options.seed, &volume)
+            data.lastResort = data.lineage.command(.acceptLoss)
             return data
         } catch { throw fail(error) }
     }
@@ -63,7 +62,7 @@ extension Store {
         if owner != server { borrower = server }
         let record = MemberRecord(
             server: owner, accepted: data.epochs.accepted, current: current...current, joints: joints)
-        for folder in directory.folders { try volume.publish(record.bytes, as: FileName.member, in: folder) }
+        for folder in directory.folders { try record.store(in: folder, &volume) }
         member = record
         isHealing = try stage() != nil
         if isHealing {
@@ -150,13 +149,6 @@ extension Store {
         guard try volume.exists(stagePath) else { return }
         try volume.remove(stagePath)
         try volume.synchronizeDirectory(directory.snapshots)
-    }
-
-    /// A person's consent holds for one loss.
-    mutating func forgetConsent() throws(StorageError) {
-        guard try volume.exists(consentPath) else { return }
-        try volume.remove(consentPath)
-        try volume.synchronizeDirectory(directory.root)
     }
 
     private mutating func stage() throws(StorageError) -> Stage? {

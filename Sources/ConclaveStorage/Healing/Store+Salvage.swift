@@ -20,14 +20,16 @@ extension Store {
         return data
     }
 
-    private mutating func cutBeforeDamage() throws(StorageError) {
+    mutating func cutBeforeDamage(writesEpochs: Bool = true) throws(StorageError) {
         let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
         let (base, end) = try wholeBeginning(snapshots, logs)
         // No epoch may come again of which anything here tells.
         var accepted = (snapshots.map(\.zxid) + logs + [end]).map { Int64($0.epoch) }.max() ?? 0
         accepted = max(accepted, member?.accepted ?? 0, (try? readEpoch(FileName.acceptedEpoch)) ?? 0)
-        try writeEpoch(accepted, FileName.acceptedEpoch)
-        try writeEpoch(Int64(end.epoch), FileName.currentEpoch)
+        if writesEpochs {
+            try writeEpoch(accepted, FileName.acceptedEpoch)
+            try writeEpoch(Int64(end.epoch), FileName.currentEpoch)
+        }
         // Logs whose transactions are all in the snapshot go too: the damage may be in them.
         let keepsLogs = base.map { end > $0.zxid } ?? false
         try moveAside { name in

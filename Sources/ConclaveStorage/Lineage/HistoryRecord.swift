@@ -12,6 +12,8 @@ import ConclaveWire
 /// 25  int      the newest epoch of that company, 0 for an ensemble
 /// 29  int      how many servers it has met, -1 if that is not known; a long for each
 ///     trail    see ``EpochTrail``
+///     long     the id of the successor, 0 for none     ┐ optional; earlier releases
+///     ids      see ``HistoryGreeting/ancestors``       ┘ ignore both
 ///     int      Adler-32 of the bytes before
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
@@ -33,6 +35,10 @@ package struct HistoryRecord: Equatable, Sendable {
     /// See ``HistoryGreeting/met``.
     package var met: [ServerID]?
     package var trail = EpochTrail()
+    /// See ``HistoryGreeting/ancestors``.
+    package var ancestors: [HistoryID] = []
+    /// The history that has replaced this one. A server that knows of one does not serve until the operator decides.
+    package var successor: HistoryID?
 
     package init(_ claim: HistoryClaim, _ company: Company, epoch: Int64 = 0, met: [ServerID]? = []) {
         self.claim = claim
@@ -45,7 +51,9 @@ package struct HistoryRecord: Equatable, Sendable {
     /// they were copied over those that it was written for.
     package func asFound(inEpoch current: Int64) -> HistoryRecord? {
         guard company != .ensemble, current > epoch else { return self }
-        return company == .alone ? nil : HistoryRecord(claim, .ensemble, met: met)
+        var found = self
+        (found.company, found.epoch, found.trail) = (.ensemble, 0, EpochTrail())
+        return company == .alone ? nil : found
     }
 
     /// `nil` if there is none, or it is damaged: then it proves nothing, and a leader tells the id anew.
@@ -59,6 +67,9 @@ package struct HistoryRecord: Equatable, Sendable {
             let epoch = Int64(try reader.readInt32())
             var record = HistoryRecord(claim, company, epoch: epoch, met: try HistoryGreeting.readServers(&reader))
             record.trail = try EpochTrail(from: &reader)
+            guard reader.remaining > 0 else { return record }
+            record.successor = HistoryID(rawValue: try reader.readInt64())
+            record.ancestors = try HistoryGreeting.readAncestors(&reader)
             return record
         } catch {
             return nil
@@ -68,14 +79,20 @@ package struct HistoryRecord: Equatable, Sendable {
     package func publish<D: Disk>(as name: String = FileName.history, in folder: String, _ volume: inout Volume<D>)
         throws(StorageError)
     {
-        let bytes = sealed(magic: Self.magic) { writer in
+        try volume.publish(bytes, as: name, in: folder)
+    }
+
+    var bytes: [UInt8] {
+        sealed(magic: Self.magic) { writer in
             claim.encode(into: &writer)
             writer.writeByte(company.rawValue)
             writer.writeInt32(Int32(clamping: epoch))
             HistoryGreeting.write(met, into: &writer)
             trail.encode(into: &writer)
+            guard successor != nil || !ancestors.isEmpty else { return }
+            writer.writeInt64(successor?.rawValue ?? 0)
+            HistoryGreeting.write(ancestors: ancestors, into: &writer)
         }
-        try volume.publish(bytes, as: name, in: folder)
     }
 }
 

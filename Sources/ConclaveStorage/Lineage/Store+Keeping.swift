@@ -95,10 +95,7 @@ extension Store {
     ///
     /// The newest snapshot goes last, and the logs behind it: a crash leaves the whole history, or what counts as damage.
     mutating func keepEverything() throws(StorageError) {
-        var number = 1
-        for folder in directory.folders.map(DataDirectory.replaced) where try volume.exists(folder) {
-            for name in try volume.list(folder) { number = max(number, Int(Int32(name) ?? 0) + 1) }
-        }
+        let number = try directory.nextReplacedNumber(&volume)
         let kept = { (folder: String) in PathText.join(DataDirectory.replaced(folder), "\(number)") }
         for folder in directory.folders { try volume.createDurableDirectory(kept(folder)) }
         for name in [FileName.acceptedEpoch, FileName.currentEpoch]

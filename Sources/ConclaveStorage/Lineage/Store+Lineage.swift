@@ -10,18 +10,21 @@ package struct StoredLineage: Sendable {
     package var seed: UInt64 = 0
     /// A digest in the logs was not that of the tree.
     package var hadWrongDigest = false
-    /// Of snapshots and logs.
-    fileprivate var folders: [String] = []
+    private var directory = DataDirectory(dataDirectory: ".", logDirectory: ".")
 
     package init() {}
 
-    /// Where what a leader replaces is kept.
-    package var keptIn: String { folders.map(DataDirectory.replaced).joined(separator: " and ") }
-
-    /// The command with which a person gives a history up.
-    package func commandToGiveUp(_ id: HistoryID) -> String {
-        folders.map { "mv \(PathText.quoted($0)) \(PathText.quoted("\($0).\(id)"))" }.joined(separator: " && ")
+    init<D: Disk>(in directory: DataDirectory, seed: UInt64, _ volume: inout Volume<D>) throws(StorageError) {
+        (self.directory, self.seed) = (directory, seed ^ 0x6C69_6E65_6167_65)
+        record = try HistoryRecord.read(in: directory.snapshots, &volume)
+        committed = try CommittedMark.read(in: directory.logs, &volume)
     }
+
+    /// Where what a leader replaces is kept.
+    package var keptIn: String { directory.folders.map(DataDirectory.replaced).joined(separator: " and ") }
+
+    /// The shell command with which the operator makes a decision about this data directory.
+    package func command(_ decision: Decision) -> String { decision.command(for: directory) }
 }
 
 extension Store {
@@ -32,25 +35,47 @@ extension Store {
         try begin(in: .closed)
         do throws(StorageError) {
             try directory.prepare(&volume)
-            let found = try HistoryRecord.read(in: directory.snapshots, &volume)
-            if let found, try !directory.snapshotFiles(&volume).isEmpty { try refuseToStandAlone(on: found) }
             var data = MemberData()
-            data.recovered = try load(into: &target)
-            data.lineage = try lineage(nil)
+            data.lineage = try StoredLineage(in: directory, seed: options.seed, &volume)
+            let found = data.lineage.record
+            let hasLost = try loadAlone(&data, into: &target)
             var random = SeededRandom(seed: data.lineage.seed)
-            let kept = found?.company == .ensemble || data.recovered.isNew ? nil : found?.claim.settledID
+            let kept = found?.company == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
             let epoch = max(Int64(max(lastZxid, .zero).epoch), (try? readEpoch(FileName.currentEpoch)) ?? 0)
-            let record = HistoryRecord(
+            var record = HistoryRecord(
                 .settled(kept ?? HistoryID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
+            if !data.recovered.isNew { record.ancestors = found?.ancestors ?? [] }
             if record != found { try record.publish(in: directory.snapshots, &volume) }
             if kept == nil, let member = try MemberRecord.read(in: directory.snapshots, &volume) {
                 data.recovered.warnings.append(
                     "\(directory.snapshots) holds the files of server \(member.server) of an ensemble; they begin a history "
                         + "of their own now, with which the server cannot go back")
             }
+            try Decision.acceptLoss.remove(from: directory, &volume)
             (data.lineage.record, data.lineage.seed) = (record, random.next())
             return data
         } catch { throw fail(error) }
+    }
+
+    /// - Returns: whether the files were damaged, and the operator has accepted the loss.
+    private mutating func loadAlone(_ data: inout MemberData, into target: inout some RecoveryTarget)
+        throws(StorageError) -> Bool
+    {
+        let untouched = try Decision.acceptLoss.isPending(in: directory, &volume) ? target : nil
+        do throws(StorageError) {
+            if let found = data.lineage.record, try !directory.snapshotFiles(&volume).isEmpty {
+                try refuseToStandAlone(on: found)
+            }
+            data.recovered = try load(into: &target)
+            return false
+        } catch {
+            guard let untouched, error.isDamage else { throw error }
+            try cutBeforeDamage(writesEpochs: try volume.exists(directory.snapshotPath(FileName.currentEpoch)))
+            target = untouched
+            data.recovered = try load(into: &target)
+            data.recovered.warnings.append("the operator has accepted a loss: the history now ends at \(lastZxid)")
+            return true
+        }
     }
 
     private mutating func refuseToStandAlone(on record: HistoryRecord) throws(StorageError) {
@@ -66,7 +91,7 @@ extension Store {
                 .missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them",
                 advice:
                     "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
-                    + forgetID)
+                    + Decision.acceptLoss.command(for: directory))
         }
     }
 
@@ -78,29 +103,23 @@ extension Store {
         throw lostList
     }
 
-    private var forgetID: String { "rm " + PathText.quoted(directory.snapshotPath(FileName.history)) }
-
     private var lostList: StorageError {
         StorageError(
             .layout, file: directory.snapshots,
             "these are the files of a member of an ensemble, and the configuration lists no other voter",
             advice: "Put the server.N lines back; or, to go on alone for good, stop the other members and run: "
-                + forgetID)
+                + Decision.continueAlone.command(for: directory))
     }
 
-    mutating func lineage(_ record: HistoryRecord?) throws(StorageError) -> StoredLineage {
-        var lineage = StoredLineage()
-        lineage.record = record
-        lineage.committed = try CommittedMark.read(in: directory.logs, &volume)
-        lineage.seed = options.seed ^ 0x6C69_6E65_6167_65
-        lineage.folders = directory.folders
-        return lineage
-    }
-
-    /// Certain to survive when this returns.
+    /// The record is durable when this returns, unless it is the one that ``setCurrentEpoch(_:nextHistory:)`` has prepared.
+    /// That one only adds to the trail, and becomes durable with the next transaction.
     package mutating func save(_ record: HistoryRecord) throws(StorageError) {
         try begin(in: nil)
-        do throws(StorageError) { try record.publish(in: directory.snapshots, &volume) } catch { throw fail(error) }
+        do throws(StorageError) {
+            let isPrepared = try prepared.replace(directory.snapshotPath(FileName.history), with: record.bytes, &volume)
+            guard isPrepared, options.forceSync else { return try volume.synchronizeDirectory(directory.snapshots) }
+            log.synchronizeWithNextBatch(directory.snapshots)
+        } catch { throw fail(error) }
     }
 
     /// See ``CommittedMark``. A mark that cannot be written only lags.

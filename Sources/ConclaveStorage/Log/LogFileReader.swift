@@ -111,6 +111,16 @@ struct LogFileReader<D: Disk> {
         return zxid
     }
 
+    /// The time in the header of an entry that has just been skipped.
+    mutating func time(ofEntryAt place: Int64, _ volume: inout Volume<D>) throws(StorageError) -> WallTime? {
+        guard case .transaction(let range) = try entry(at: max(place, Int64(LogFormat.headerBytes)), &volume) else {
+            return nil
+        }
+        // The time follows the session, the cxid and the zxid. No entry is shorter than its header.
+        var reader = ByteReader(window.buffer, in: range.dropFirst(8 + 4 + 8))
+        return (try? reader.readInt64()).map(WallTime.init)
+    }
+
     /// Steps over everything that is no later than a transaction, and examines only the last of it.
     ///
     /// What is stepped over is believed to be as long as it says: if it is not, no entry with the right checksum is found

@@ -24,6 +24,8 @@ struct LogReplay<D: Disk> {
     private(set) var unnumbered = 0
     /// Transactions that stood there once more.
     private(set) var repeated = 0
+    /// The time of the snapshot's last transaction, if it was among the entries that were skipped.
+    private(set) var baseTime: WallTime?
     private var recent = RecentEntries()
     var joints = EpochJoints()
     /// The parts of files behind the mark: what they hold may never have been synced.
@@ -89,6 +91,7 @@ struct LogReplay<D: Disk> {
             } else {
                 try arrive(at: zxid, in: reader.path, named: name, at: offset, checksum: reader.checksum)
             }
+            if zxid == base { baseTime = try reader.time(ofEntryAt: offset, &volume) }
             offset = reader.offset
         }
         while true {

@@ -21,6 +21,8 @@ struct LogWriter<D: Disk> {
     private let forceSync: Bool
     private let zeroedBytes: Int64
     private var current: Open?
+    /// Folders with changed names, which are synced at the same time as the next batch.
+    private var changedFolders: [String] = []
     /// The moving average of the batches' sizes.
     private var usualBytes = 0
 
@@ -40,7 +42,8 @@ struct LogWriter<D: Disk> {
 
     /// Writes a batch and syncs it; when this returns it survives whatever comes.
     mutating func append(_ batch: borrowing LogBatch, _ volume: inout Volume<D>) throws(StorageError) {
-        let isNew = current == nil
+        // The name of a new log must be durable before a write is acknowledged, or the entries vanish with it.
+        if current == nil { synchronizeWithNextBatch(directory.logs) }
         var open =
             if let current { current } else { try begin(batch.firstZxid, batch.byteCount, &volume) }
         let bytes = batch.bytes
@@ -54,12 +57,24 @@ struct LogWriter<D: Disk> {
             open.reserved = max(open.reserved, open.position)
             written = end
             if usualBytes < Self.smallBatchBytes { try writeZeros(&open, &volume) }
-            if forceSync { try volume.synchronize(open.file) }
+            if forceSync { try synchronize(open.file, &volume) }
         }
-        // The name must be certain before anybody is told, or the entries vanish with it.
-        if isNew, forceSync { try volume.synchronizeDirectory(directory.logs) }
         current = open
         if let sizeLimitBytes, open.position >= sizeLimitBytes { try roll(&volume) }
+    }
+
+    mutating func synchronizeWithNextBatch(_ folder: String) {
+        if !changedFolders.contains(folder) { changedFolders.append(folder) }
+    }
+
+    /// Syncs the folders that wait for a batch, when no further batch will come.
+    mutating func synchronizeFolders(_ volume: inout Volume<D>) throws(StorageError) {
+        for folder in exchange(&changedFolders, with: []) { try volume.synchronizeDirectory(folder) }
+    }
+
+    private mutating func synchronize(_ file: D.File, _ volume: inout Volume<D>) throws(StorageError) {
+        guard !changedFolders.isEmpty else { return try volume.synchronize(file) }
+        try volume.synchronize(files: [file], directories: exchange(&changedFolders, with: []))
     }
 
     /// Ends the current file; the next batch begins a new one.

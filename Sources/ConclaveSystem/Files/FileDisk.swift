@@ -1,4 +1,5 @@
 import ConclaveCore
+import Synchronization
 
 #if canImport(Glibc)
 import Glibc
@@ -18,7 +19,8 @@ package struct FileDisk: Disk, Sendable {
         package let path: String
     }
 
-    /// Reserves nothing where there is not enough room, instead of failing: writes then find what is left, and fail when nothing is.
+    /// Skips a preallocation that would fail or take more than a quarter of the free space, because snapshots need
+    /// that space too. Writes then use what is left, and fail when nothing is.
     package let reservesOnlyWithRoom: Bool
     /// Nobody reads the files after a restart of the machine. On Darwin a sync then leaves the drive's cache alone, which is much
     /// faster; elsewhere it changes nothing.
@@ -151,6 +153,7 @@ package struct FileDisk: Disk, Sendable {
     package mutating func preallocate(_ file: File, size: Int64) throws(DiskError) {
         let old = try self.size(of: file)
         guard size > old else { return }
+        if reservesOnlyWithRoom, let space = space(in: file.path), size - old > space.freeBytes / 4 { return }
         do throws(DiskError) {
             switch reserve(file, from: old, to: size) {
             case 0: break
@@ -182,6 +185,33 @@ package struct FileDisk: Disk, Sendable {
             guard errno == EINTR else { throw Self.error("fdatasync", file.path) }
         }
         #endif
+    }
+
+    /// Runs each sync but the first on a short-lived thread. That happens only when an epoch or a log file begins.
+    package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
+        let firstError = Mutex<DiskError?>(nil)
+        let synchronizeOne: @Sendable (Int) -> Void = { [self] index in
+            var disk = self
+            do throws(DiskError) {
+                guard index < files.count else {
+                    return try disk.synchronizeDirectory(directories[index - files.count])
+                }
+                try disk.synchronize(files[index])
+            } catch {
+                firstError.withLock { $0 = $0 ?? error }
+            }
+        }
+        var threads: [ThreadHandle] = []
+        for index in (0..<files.count + directories.count).reversed() {
+            // If the system refuses another thread, this thread does the sync.
+            if index > 0, let thread = try? ThreadHandle(name: "conclave-sync", { synchronizeOne(index) }) {
+                threads.append(thread)
+            } else {
+                synchronizeOne(index)
+            }
+        }
+        for thread in threads { thread.join() }
+        if let error = firstError.withLock({ $0 }) { throw error }
     }
 
     // MARK: Names

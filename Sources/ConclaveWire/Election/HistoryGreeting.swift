@@ -4,7 +4,10 @@ import ConclaveCore
 ///
 /// ```
 /// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid | int count, -1 for unknown | long server …
+/// | long last zxid | long its time, 0 if unknown | int count | long ancestor …
 /// ```
+///
+/// The second line is optional, and releases that do not know it ignore it.
 package struct HistoryGreeting: Equatable, Sendable {
     /// How far a history goes, in the order in which elections prefer.
     package struct End: Comparable, Sendable {
@@ -21,6 +24,25 @@ package struct HistoryGreeting: Equatable, Sendable {
         package static func < (left: End, right: End) -> Bool { (left.epoch, left.zxid) < (right.epoch, right.zxid) }
     }
 
+    /// A server's newest transaction, by which an operator can choose between two histories.
+    package struct LastWrite: Equatable, Sendable, CustomStringConvertible {
+        package let zxid: Zxid
+        package let time: WallTime?
+
+        package init(_ zxid: Zxid, at time: WallTime?) { (self.zxid, self.time) = (zxid, time) }
+
+        package var description: String {
+            // The time comes from another server, so it may be any number.
+            guard let second = time.map({ $0.milliseconds / 1_000 }), (0..<1 << 37).contains(second) else {
+                return "last zxid \(zxid)"
+            }
+            let date = CalendarDay(second: second).javaText(secondOfDay: Int(second % CalendarDay.seconds), zone: "UTC")
+            return "last zxid \(zxid) at \(date)"
+        }
+    }
+
+    /// A history remembers this many of its newest ancestors.
+    package static let ancestorLimit = 8
     /// A server that has met more does not say whom.
     package static let metLimit = 256
 
@@ -32,6 +54,9 @@ package struct HistoryGreeting: Equatable, Sendable {
     package var end: End?
     /// Every server that this one has heard or chosen as its leader, ever; `nil` if that is not known.
     package var met: [ServerID]?
+    package var lastWrite: LastWrite?
+    /// The histories that the operator has replaced by this one, the oldest first.
+    package var ancestors: [HistoryID] = []
 
     package init(id: HistoryID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
         self.id = id
@@ -50,6 +75,13 @@ package struct HistoryGreeting: Equatable, Sendable {
         let told = End(epoch: try reader.readInt64(), zxid: Zxid(rawValue: try reader.readInt64()))
         end = told.epoch < 0 ? nil : told
         met = try Self.readServers(&reader)
+        var rest = reader
+        // Other bytes in this place must not invalidate the first part.
+        guard let zxid = try? rest.readInt64(), let time = try? rest.readInt64(),
+            let ancestors = try? Self.readAncestors(&rest)
+        else { return }
+        lastWrite = LastWrite(Zxid(rawValue: zxid), at: time == 0 ? nil : WallTime(milliseconds: time))
+        (self.ancestors, reader) = (ancestors, rest)
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -58,6 +90,23 @@ package struct HistoryGreeting: Equatable, Sendable {
         writer.writeInt64(end?.epoch ?? -1)
         writer.writeInt64(end?.zxid.rawValue ?? -1)
         Self.write(met, into: &writer)
+        guard let lastWrite else { return }
+        writer.writeInt64(lastWrite.zxid.rawValue)
+        writer.writeInt64(lastWrite.time?.milliseconds ?? 0)
+        Self.write(ancestors: ancestors, into: &writer)
+    }
+
+    package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [HistoryID] {
+        let count = try reader.readInt32()
+        guard count >= 0, Int(count) <= ancestorLimit else { throw .badLength(count) }
+        var ids: [HistoryID] = []
+        for _ in 0..<count { if let id = HistoryID(rawValue: try reader.readInt64()) { ids.append(id) } }
+        return ids
+    }
+
+    package static func write(ancestors: [HistoryID], into writer: inout ByteWriter) {
+        writer.writeInt32(Int32(ancestors.count))
+        for id in ancestors { writer.writeInt64(id.rawValue) }
     }
 
     package static func readServers(_ reader: inout ByteReader) throws(DecodingError) -> [ServerID]? {

@@ -5,15 +5,30 @@ import ConclaveCore
 /// Only Conclave's servers know it. Others take it for a vote in an unknown state, and ignore it.
 ///
 /// ```
-/// int length | int 102, in an answer 103 | 36 zeros | long stamp | boolean hasStarved | settings | what later releases add
+/// int length | int 102, in an answer 103 | 36 zeros | long stamp | boolean hasStarved | settings
+/// | int syncMilliseconds | int processorWaitPercent | what later releases add
 /// ```
 package struct PeerPulse: Equatable, Sendable {
+    /// How long a server has recently waited for its disk and for a processor.
+    package struct Delays: Equatable, Sendable {
+        /// The slowest recent write, including one that is still waiting for its sync.
+        package var syncMilliseconds: Int64
+        /// The share of the time in which the event loop was ready to run but had no processor.
+        package var processorWaitPercent: Int64
+
+        package init(syncMilliseconds: Int64, processorWaitPercent: Int64) {
+            (self.syncMilliseconds, self.processorWaitPercent) = (syncMilliseconds, processorWaitPercent)
+        }
+    }
+
     package var isAnswer: Bool
     /// By the clock of the server that asks; the answer repeats it.
     package var stamp: Instant
     /// The sender has lately stepped down for lack of processor time.
     package var hasStarved: Bool
     package var settings: MemberSettings
+    /// `nil` in questions, and in the answers of releases that do not report delays.
+    package var delays: Delays?
 
     private static let (questionKind, answerKind, paddingBytes) = (Int32(102), Int32(103), 36)
 
@@ -32,6 +47,10 @@ package struct PeerPulse: Equatable, Sendable {
         writer.writeInt64(stamp.nanoseconds)
         writer.writeBool(hasStarved)
         settings.encode(into: &writer)
+        if let delays {
+            writer.writeInt32(Int32(clamping: delays.syncMilliseconds))
+            writer.writeInt32(Int32(clamping: delays.processorWaitPercent))
+        }
         writer.closeLength(at: start)
         return writer.bytes
     }
@@ -46,5 +65,8 @@ package struct PeerPulse: Equatable, Sendable {
         stamp = Instant(nanoseconds: try reader.readInt64())
         hasStarved = try reader.readBool()
         settings = try MemberSettings(from: &reader)
+        guard reader.remaining >= 8 else { return }
+        delays = Delays(
+            syncMilliseconds: Int64(try reader.readInt32()), processorWaitPercent: Int64(try reader.readInt32()))
     }
 }

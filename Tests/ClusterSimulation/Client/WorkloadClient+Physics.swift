@@ -9,6 +9,10 @@ extension WorkloadClient {
     static let largeValue: Int64 = 1 << 60
     static let padding = [UInt8](repeating: 0x2E, count: (1 << 20) / Physics.scale)
 
+    static func makesHeavyRequests(_ world: borrowing World) -> Bool {
+        world.options.physics.map { $0.slowSyncs == nil } ?? false
+    }
+
     /// Reads that take a server more than a second together. Nobody judges their answers.
     mutating func flood(_ world: inout World) {
         let request = ClientRequest.multiRead(Array(repeating: .getData(path: "/none", watch: false), count: 4))
@@ -25,12 +29,24 @@ extension WorkloadClient {
 
     /// No session ends, and a server that is well is not left.
     mutating func judgeEvents(_ world: inout World) {
-        for event in machine.takeEvents(now: world.now) {
+        let events = machine.takeEvents(now: world.now)
+        if let syncs = world.options.physics?.slowSyncs { return judgeHoldWindow(syncs, &world) }
+        for event in events {
             if event.kind == .expired, !isReleased { world.fail("no session of a healthy ensemble ends", "\(event)") }
             guard event.kind == .connectionLost, event.reason?.contains("does not answer") == true,
                 world.time > world.stability.troubledUntil
             else { continue }
             world.fail("a server that is well is not left", "\(event)")
         }
+    }
+
+    /// Every lock of a session is lost when its hold window closes.
+    private func judgeHoldWindow(_ syncs: SlowSyncs, _ world: inout World) {
+        guard !isReleased, heldUntil > .start, world.now > heldUntil,
+            syncs.failoverFitsHoldWindow || world.stability.troubledUntil == 0
+        else { return }
+        world.fail(
+            "no lock is lost while a quorum works and the necessary syncs fit into the hold window",
+            "the window of session \(session) has closed, with syncs of \(syncs.milliseconds) ms")
     }
 }

@@ -24,7 +24,7 @@ extension WorkloadClient {
                 return
             }
             guard asked.count < depthLimit else { return }
-            if world.options.physics != nil, world.random.chance(perMille: 8) { return flood(&world) }
+            if Self.makesHeavyRequests(world), world.random.chance(perMille: 8) { return flood(&world) }
             let (request, watches) = draw(&world)
             submit(request, watches: watches, &world)
         case .asked:
@@ -44,7 +44,7 @@ extension WorkloadClient {
 
     private mutating func value(_ world: inout World) -> Int64 {
         sequence += 1
-        let isLarge = world.options.physics != nil && world.random.chance(perMille: 80)
+        let isLarge = Self.makesHeavyRequests(world) && world.random.chance(perMille: 80)
         return Int64(world.process) << 32 | sequence | (isLarge ? Self.largeValue : 0)
     }
 

@@ -9,13 +9,14 @@ struct Fingerprint {
     private enum Method { case skipped, bytes, hashed, queue, proposal, reflected }
 
     /// How each type is hashed. Options never change in an exploration, no decision depends on metrics, and budget and
-    /// window have no limit there.
+    /// window have no limit there. What a server reports about itself follows from its other state.
     private var methods: [ObjectIdentifier: Method] = [
         ObjectIdentifier(ClusterOptions.self): .skipped, ObjectIdentifier(EnsembleOptions.self): .skipped,
         ObjectIdentifier(ServerOptions.self): .skipped, ObjectIdentifier(StorageOptions.self): .skipped,
         ObjectIdentifier(StorageRules.self): .skipped, ObjectIdentifier(EnsembleConfiguration.self): .skipped,
         ObjectIdentifier(ServerMetrics.self): .skipped, ObjectIdentifier(ServerStatistics.self): .skipped,
         ObjectIdentifier(TurnBudget.self): .skipped, ObjectIdentifier(SendWindow.self): .skipped,
+        ObjectIdentifier(HistoryGreeting.LastWrite?.self): .skipped, ObjectIdentifier(PeerPulse.Delays?.self): .skipped,
         ObjectIdentifier([UInt8].self): .bytes, ObjectIdentifier(Proposal.self): .proposal,
     ]
 

@@ -48,6 +48,8 @@ final class OperatedServer {
     /// For each path, whether it has the node.
     func shows(_ paths: [NodePath]) -> [Bool] { replica?.shows(paths) ?? paths.map { _ in false } }
 
+    func decide(_ decision: Decision) { disk.put([], at: "/data/" + decision.fileName) }
+
     func stop(_ survival: Survival, seed: UInt64) {
         guard let disk = performer?.store.disk else { return }
         (restingDisk, replica, performer) = (disk.afterCrash(survival, seed: seed), nil, nil)
@@ -59,6 +61,9 @@ final class OperatedServer {
     func start(_ settings: OperatorRun.Settings, seed: UInt64, at moment: Moment) throws(StorageError) {
         var storage = StorageOptions()
         (storage.preallocateBytes, storage.snapshotEvery, storage.seed) = (1_024, settings.snapshotEvery, seed)
+        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: restingDisk)
+        said += try decisions.carryOut(hasOtherVoters: list != [id], seed: seed).map { ServerEvent(.warning, $0) }
+        restingDisk = decisions.disk
         var store = Store(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var (tree, server) = (TreeOptions(), ServerOptions())
         tree.digestEnabled = settings.planted != .servesWrongDigest
@@ -126,17 +131,10 @@ extension ReplicaMachine {
 }
 
 extension SimulatedDisk {
-    /// Without the files whose paths begin like this; or with them under another beginning.
-    func moving(_ prefix: String, to other: String?) -> SimulatedDisk {
+    /// A copy without the files whose paths have this prefix.
+    func removing(_ prefix: String) -> SimulatedDisk {
         var next = SimulatedDisk()
-        for path in paths {
-            let bytes = contents(of: path) ?? []
-            if !path.utf8.starts(with: prefix.utf8) {
-                next.put(bytes, at: path)
-            } else if let other {
-                next.put(bytes, at: other + path.dropFirst(prefix.count))
-            }
-        }
+        for path in paths where !path.utf8.starts(with: prefix.utf8) { next.put(contents(of: path) ?? [], at: path) }
         return next
     }
 }

@@ -8,7 +8,7 @@ import ConclaveWire
 struct Operator {
     private enum Step: CaseIterable {
         case restoreOne, rollBackOne, rollBackMajority, swapTwo, copyToAll, wipeOne, wipeMajority, startWithoutList
-        case startWithoutListEarlier, grow
+        case startWithoutListEarlier, grow, shrinkAndReturn
     }
 
     private let ensemble: OperatedEnsemble
@@ -133,6 +133,7 @@ struct Operator {
             return !wasWhole
         case .startWithoutList, .startWithoutListEarlier: standAlone(some(1)[0], isEarlier: step != .startWithoutList)
         case .grow: return grow()
+        case .shrinkAndReturn: shrinkAndReturn()
         }
         return true
     }
@@ -151,7 +152,7 @@ struct Operator {
 
     /// As a restore leaves it: an earlier state, a much later epoch and a new id.
     private static func restored(_ copy: SimulatedDisk, _ seed: UInt64) -> SimulatedDisk {
-        var disk = copy.moving(OperatedServer.folder + "conclave.", to: nil)
+        var disk = copy.removing(OperatedServer.folder + "conclave.")
         let accepted = disk.contents(of: OperatedServer.folder + FileName.acceptedEpoch) ?? []
         let epoch = (Int(String(decoding: accepted, as: UTF8.self)) ?? 0) + 10_000
         for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
@@ -171,7 +172,7 @@ struct Operator {
         // It has the same id and more transactions, so it may be elected.
         if isEarlier { mayLose = true }
         if let refusal = ensemble.start(server) {
-            if refusal.description.contains("rm '"), random.chance(perMille: 700) {
+            if refusal.description.contains(Decision.continueAlone.rawValue), random.chance(perMille: 700) {
                 server.disk.lose(OperatedServer.folder + FileName.history)
                 ensemble.start(server)
             }
@@ -183,6 +184,32 @@ struct Operator {
         ensemble.stop(server)
         (server.manner, stray) = (manner, nil)
         start(server)
+    }
+
+    /// One member continues alone and takes writes. Then all get the old list again, the others with their old disks.
+    private mutating func shrinkAndReturn() {
+        // The survivor may lack the newest writes.
+        mayLose = true
+        ensemble.advance(2_000)
+        for server in members { ensemble.stop(server) }
+        let survivor = some(1)[0]
+        survivor.manner = random.chance(perMille: 500) ? .alone : .member(of: [survivor.id])
+        survivor.decide(.continueAlone)
+        start(survivor)
+        pass(4_000)
+        ensemble.stop(survivor)
+        survivor.manner = .member(of: members.map(\.id))
+        startAll()
+        ensemble.advance(5_000)
+        for stale in members where stale !== survivor {
+            if stale.isServing, ensemble.settings.planted == nil {
+                ensemble.fail("a replaced history is not served", "server \(stale.id) serves beside its successor")
+            }
+            ensemble.stop(stale)
+            stale.decide(.giveUp)
+            start(stale)
+        }
+        mend(needsPerson: ensemble.settings.planted != nil)
     }
 
     /// By new lists. Only from one server, which is restarted first, nothing can go wrong.
@@ -230,14 +257,14 @@ struct Operator {
         let named = members.filter { $0.replica?.historyID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
         let others = calls.filter {
-            $0.text.contains("mv '") && $0.server.replica?.historyID != chosen?.replica?.historyID
+            $0.text.contains("conclave data give-up '") && $0.server.replica?.historyID != chosen?.replica?.historyID
         }
         .compactMap { call in call.server.replica?.historyID.map { (server: call.server, id: $0) } }
         let hasLeader = chosen?.isServing == true
         for (server, id) in others {
             ensemble.note("OPERATOR: gives up history \(id) on server \(server.id)")
             ensemble.stop(server)
-            server.disk = server.disk.moving(OperatedServer.folder, to: "/data/version-2.\(id)/")
+            server.decide(.giveUp)
             if !hasLeader { acceptLoss(on: server) }
             start(server)
         }
@@ -252,6 +279,6 @@ struct Operator {
     private mutating func acceptLoss(on server: OperatedServer) {
         ensemble.note("OPERATOR: accepts the loss on server \(server.id)")
         mayLose = true
-        server.disk.put([], at: "/data/" + FileName.acceptLoss)
+        server.decide(.acceptLoss)
     }
 }

@@ -12,6 +12,8 @@ struct Mischief: Sendable {
     private var beginnings: [LinkID: [UInt8]] = [:]
     /// What this server has negotiated for its new sessions.
     var negotiated: [SessionID: Int32] = [:]
+    /// The packets that a leader holds back while it stores an epoch; `nil` while it stores none.
+    var heldPackets: [LinkAction]?
 
     /// True once in so many calls, evenly.
     mutating func onceIn(_ calls: UInt64) -> Bool {
@@ -34,6 +36,10 @@ struct Mischief: Sendable {
 /// Planted bugs of servers that change what is sent.
 extension ReplicaServer {
     func tampered(election bytes: [UInt8]) -> [UInt8] {
+        if planted == .ignoresOtherDisks, var pulse = try? PeerPulse(bytes, in: bytes.indices.dropFirst(4)) {
+            pulse.delays?.syncMilliseconds = 0
+            return pulse.frame
+        }
         // length | state | leader | zxid …, from a server that votes for itself.
         guard planted == .electsTheStale, id.rawValue == 1, bytes.count >= 24 else { return bytes }
         var reader = ByteReader(bytes, in: 8..<24)

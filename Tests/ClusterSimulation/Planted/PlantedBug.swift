@@ -86,6 +86,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A follower says nothing while a long packet arrives.
     case givesNoSignOfLife
 
+    // Found by runs in which all disks are slow (`simulate --profile slow-disks`).
+    /// A leader steps down when a sync takes a fixed time, however slow the other disks are.
+    case ignoresOtherDisks
+    /// Followers store an epoch only after their leader has, and each file waits for the sync of the one before.
+    case syncsInSeries
+
+    package var needsSlowDisks: Bool { self == .ignoresOtherDisks || self == .syncsInSeries }
+
     /// Whether it shows only with physics.
     package var needsPhysics: Bool { self == .worksWithoutBudget || self == .givesNoSignOfLife }
 }

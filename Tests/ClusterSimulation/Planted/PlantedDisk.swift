@@ -65,6 +65,17 @@ package struct PlantedDisk: Disk, Sendable {
         }
     }
 
+    package mutating func synchronize(files: [SimulatedDisk.File], directories: [String]) throws(DiskError) {
+        switch planted {
+        case .skipsSync, .skipsFolderSync, .takesFailedSyncForDone, .syncsInSeries:
+            for file in files { try synchronize(file) }
+            for directory in directories { try synchronizeDirectory(directory) }
+        default: try disk.synchronize(files: files, directories: directories)
+        }
+    }
+
+    package func space(in directory: String) -> DiskSpace? { disk.space(in: directory) }
+
     package mutating func rename(_ path: String, to newPath: String) throws(DiskError) {
         try disk.rename(path, to: newPath)
     }

@@ -21,7 +21,7 @@ struct ClusterOptions: Sendable {
     var burstBytes: Int
     var sliceBytes: Int
     let historyBytes: Int
-    let batchLimit: Int
+    var batchLimit: Int
     let followersServeObservers: Bool
     /// How often old files are removed.
     let purgeMilliseconds: Int64
@@ -46,6 +46,7 @@ struct ClusterOptions: Sendable {
     var turnNanoseconds: Int?
     var sendWindowBytes: Int
     var outstandingBytes: Int
+    var outstandingLimit = ServerOptions().backPressure.outstandingLimit
     /// Of the one server that has these options, until it stops.
     var timing = ServerTiming()
     // No seed draws these; see ``ReplicaServer/Setup/adjust``.
@@ -96,6 +97,10 @@ struct ClusterOptions: Sendable {
             (hasDefaultUpkeep, containerMilliseconds) = (true, 60_000)
             turnNanoseconds = TurnBudget.defaultNanoseconds / Physics.scale
             sendWindowBytes = EnsembleOptions(myID: 1).sendWindowBytes / Physics.scale
+        }
+        if options.physics?.slowSyncs != nil {
+            (commitLogCount, batchLimit) = (EnsembleOptions(myID: 1).commitLogCount, StorageRules().batchLimit)
+            outstandingLimit = Int(later.magnitude(2...1_000))
         }
         guard triesLimits else {
             sizes = [SizeLimits](repeating: SizeLimits(), count: options.servers)
@@ -224,6 +229,7 @@ struct ClusterOptions: Sendable {
         options.readOnlyMode = readOnlyMode
         options.turnNanoseconds = turnNanoseconds
         options.backPressure.outstandingBytes = outstandingBytes
+        options.backPressure.outstandingLimit = outstandingLimit
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
         if refusesWrites {

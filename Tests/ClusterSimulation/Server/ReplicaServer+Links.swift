@@ -86,6 +86,7 @@ extension ReplicaServer {
             peers[LinkID(rawValue: link.rawValue)] = Peer(link: link, port: port, dialled: server)
         case .send(let id, let bytes), .sendLater(let id, let bytes):
             guard let peer = peers[id] else { return }
+            if peer.port == .quorum, mischief.heldPackets?.append(action) != nil { return }
             if peer.isToLeader { observeAcknowledgements(bytes, &world) }
             let isElection = peer.port == .election
             send(

@@ -58,8 +58,10 @@ extension ReplicaServer {
             world.observe(.installed(through: zxid))
             unapplied = RingBuffer()
             lastLogged = zxid
-        case .saveCurrentEpoch: adopted = lastLogged
-        case .saveAcceptedEpoch, .reload, .beginHealing, .fillHoles, .saveHistory: break
+        case .saveAcceptedEpoch, .saveCurrentEpoch:
+            if case .saveCurrentEpoch = step { adopted = lastLogged }
+            if planted == .syncsInSeries, replica?.phase == .leading { mischief.heldPackets = [] }
+        case .reload, .beginHealing, .fillHoles, .saveHistory: break
         }
     }
 
@@ -67,7 +69,7 @@ extension ReplicaServer {
     mutating func observe(_ report: StorageReport, _ world: inout World) {
         tap(report, &world)
         switch report {
-        case .appended(let receipt, _, _): world.observe(.durable(through: receipt.through))
+        case .appended(let receipt, _, _, _): world.observe(.durable(through: receipt.through))
         case .acceptedEpochSaved(let epoch): world.observe(.acceptedEpoch(epoch))
         case .currentEpochSaved(let epoch):
             world.observe(.currentEpoch(epoch))

@@ -11,7 +11,15 @@ extension ReplicaServer {
         let isBackground = orders.isEmpty || !backgroundJobs.isEmpty && world.random.chance(perMille: 500)
         guard let order = isBackground ? backgroundJobs.popFirst() : orders.popFirst() else { return }
         do throws(StorageError) {
-            if let report = try perform(order, &world) { tell(report, &world) }
+            let syncsBefore = slowDisk == nil ? 0 : disk.syncsInSeries
+            let report = try perform(order, &world)
+            if slowDisk != nil {
+                let (syncs, last) = (disk.syncsInSeries - syncsBefore, performer?.store.lastZxid ?? .zero)
+                slowDisk?.delay(report, syncs: syncs, isBackground: isBackground, logEndsAt: last, &world)
+                tellDelayedReports(&world)
+            } else if let report {
+                tell(report, &world)
+            }
         } catch {
             guard planted == .goesOnAfterDiskError, case .append(let batch) = order else {
                 if let disk = performer?.store.disk.disk { stop(error, disk, &world) }
@@ -24,8 +32,20 @@ extension ReplicaServer {
         work(&world)
     }
 
+    mutating func tellDelayedReports(_ world: inout World) {
+        while let report = slowDisk?.takeReport(now: world.now) {
+            tell(report, &world)
+            work(&world)
+        }
+    }
+
     private mutating func tell(_ report: StorageReport, _ world: inout World) {
         observe(report, &world)
+        switch report {
+        case .acceptedEpochSaved, .currentEpochSaved:
+            for packet in mischief.heldPackets.take() ?? [] { perform(packet, &world) }
+        default: break
+        }
         replica?.handle(.stored(report), at: Self.moment(world, planted))
     }
 
@@ -36,7 +56,7 @@ extension ReplicaServer {
         }
         switch (order, planted) {
         case (.saveAcceptedEpoch(let epoch), .forgetsAcceptedEpoch): return .acceptedEpochSaved(epoch)
-        case (.saveCurrentEpoch(let epoch), .forgetsCurrentEpoch): return .currentEpochSaved(epoch)
+        case (.saveCurrentEpoch(let epoch, _), .forgetsCurrentEpoch): return .currentEpochSaved(epoch)
         case (.reload, .skipsTruncation): return try performer?.perform(.reload(cuttingTo: nil))
         case (.receivedSnapshot(.install, let serial), .skipsInstallation):
             _ = try performer?.perform(.snapshot(.abandon, serial: serial))

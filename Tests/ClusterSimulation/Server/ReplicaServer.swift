@@ -71,6 +71,7 @@ package struct ReplicaServer: SimulatedServer {
     /// What storage was given and has not done.
     var orders = RingBuffer<StorageRequest>()
     var backgroundJobs = RingBuffer<StorageRequest>()
+    var slowDisk: SlowDisk?
 
     // What the judge was told.
     /// How many of the steps that wait for storage it knows.
@@ -107,6 +108,7 @@ package struct ReplicaServer: SimulatedServer {
         setup.adjust?(&cluster)
         self.cluster = cluster
         triesLimits = setup.triesLimits
+        slowDisk = world.options.physics?.slowSyncs.map(SlowDisk.init)
         if setup.checksSpecification { attachSpecification(&world) }
         let seed = world.random.next()
         if let first = setup.firstDisk, Self.isNew(disk) { disk = first }
@@ -193,9 +195,12 @@ package struct ReplicaServer: SimulatedServer {
 
     // MARK: Time
 
-    package var nextDeadline: Instant { replica?.nextDeadline ?? .distantFuture }
+    package var nextDeadline: Instant {
+        min(replica?.nextDeadline ?? .distantFuture, slowDisk?.nextDeadline ?? .distantFuture)
+    }
 
     package mutating func tick(world: inout World) {
+        tellDelayedReports(&world)
         endSessionEarly(world)
         if cluster.resizes { resize(&world) }
         let waited = world.processorWaitMilliseconds

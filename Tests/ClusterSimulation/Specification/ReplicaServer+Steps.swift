@@ -32,7 +32,7 @@ extension ReplicaServer {
         switch step {
         case .append(let proposal): world.tap(.ordered(.transaction(proposal.zxid, body: proposal.body)))
         case .saveAcceptedEpoch(let epoch): world.tap(.ordered(.acceptedEpoch(epoch)))
-        case .saveCurrentEpoch(let epoch): world.tap(.ordered(.currentEpoch(epoch)))
+        case .saveCurrentEpoch(let epoch, _): world.tap(.ordered(.currentEpoch(epoch)))
         case .reload(let zxid): world.tap(.ordered(.cut(behind: zxid)))
         case .replaceHistory: world.tap(.ordered(.snapshot(through: replica?.tree.lastProcessed ?? .zero)))
         case .beginHealing, .fillHoles, .saveHistory: break
@@ -41,7 +41,7 @@ extension ReplicaServer {
 
     func tap(_ report: StorageReport, _ world: inout World) {
         switch report {
-        case .appended(let receipt, _, _): world.tap(.stored(.transactions(through: receipt.through)))
+        case .appended(let receipt, _, _, _): world.tap(.stored(.transactions(through: receipt.through)))
         case .acceptedEpochSaved, .currentEpochSaved: world.tap(.stored(.epoch))
         case .reloaded(let tree, _): world.tap(.stored(.cut(last: tree.lastProcessed)))
         case .notCut: world.tap(.stored(.notCut))

@@ -34,9 +34,10 @@ extension ZabModel {
         servers[server].leader.acknowledged[follower] = max(count, servers[server].leader.acknowledged[follower] ?? 0)
     }
 
-    /// LeaderProcessACKLD: with a quorum the initial history is committed.
+    /// LeaderProcessACKLD: with a quorum that includes the leader's own disk, the initial history is committed.
     mutating func considerBroadcast(at server: Int) throws(Rejection) {
         guard servers[server].state == .leading, servers[server].zabState == .synchronization,
+            servers[server].disk.currentEpoch == servers[server].memory.currentEpoch,
             quorums.agree({ $0 == server || servers[server].leader.acknowledged[$0] != nil })
         else { return }
         servers[server].zabState = .broadcast
@@ -65,7 +66,8 @@ extension ZabModel {
         let action: StaticString = "LeaderProcessACKEPOCH"
         try require(
             servers[server].zabState == .discovery && epoch == servers[server].disk.acceptedEpoch, action,
-            "begins epoch \(epoch), which it has not offered")
+            "begins epoch \(epoch), which it has not offered and stored")
+        try require(servers[server].writes.isEmpty, action, "begins epoch \(epoch) before its history is durable")
         let electing = exchange(&servers[server].leader.electing, with: [])
         try require(quorums.agree(electing.contains), action, "no quorum that is not ahead has promised epoch \(epoch)")
         servers[server].zabState = .synchronization
@@ -97,9 +99,8 @@ extension ZabModel {
         case .leaderInfo:
             try channel.advance(from: .followerInfo, to: .leaderInfo)
             try require(
-                packet.zxid.epoch == servers[server].disk.acceptedEpoch
-                    && packet.zxid.epoch == servers[server].memory.acceptedEpoch, "LeaderProcessFOLLOWERINFO",
-                "offers epoch \(packet.zxid.epoch), which it has not chosen and stored")
+                packet.zxid.epoch == servers[server].memory.acceptedEpoch, "LeaderProcessFOLLOWERINFO",
+                "offers epoch \(packet.zxid.epoch), which it has not chosen")
             return .leaderInfo(epoch: Int64(packet.zxid.epoch))
         case .diff, .truncate, .snapshot: return try openSync(packet, on: &channel)
         case .proposal: return .proposal(try nextProposal(packet, on: &channel), isCommitted: false)
@@ -111,7 +112,7 @@ extension ZabModel {
         case .newLeader:
             try channel.advance(from: .syncMessage, to: .newLeader)
             try require(
-                packet.zxid.epoch == servers[server].disk.currentEpoch && channel.committed >= channel.owed,
+                packet.zxid.epoch == servers[server].memory.currentEpoch && channel.committed >= channel.owed,
                 "LeaderSyncFollower", "sends NEWLEADER \(packet.zxid) without the history of that epoch")
             return .newLeader(channel.sent)
         case .upToDate:
@@ -130,14 +131,14 @@ extension ZabModel {
         let history = servers[server].memory.history
         try channel.advance(from: .ackEpoch, to: .syncMessage)
         try require(
-            servers[server].disk.currentEpoch == servers[server].memory.acceptedEpoch, "LeaderSyncFollower",
+            servers[server].memory.currentEpoch == servers[server].memory.acceptedEpoch, "LeaderSyncFollower",
             "sends \(packet.kind) before its epoch has begun")
         guard let base = packet.kind == .diff ? channel.sent : find(packet.zxid, at: server), history.begins(with: base)
         else { throw Rejection("LeaderSyncFollower", "\(packet.kind) \(packet.zxid) begins outside of its history") }
         let isBroadcasting = servers[server].zabState == .broadcast
         if isBroadcasting { try commit(base.count, at: server) }
         (channel.sent, channel.committed) = (base, base.count)
-        channel.owed = history.count(through: Zxid(rawValue: servers[server].disk.currentEpoch << 32))
+        channel.owed = history.count(through: Zxid(rawValue: servers[server].memory.currentEpoch << 32))
         if packet.kind == .diff { return .diff(count: base.count) }
         if packet.kind == .truncate { return .trunc(packet.zxid, count: base.count) }
         channel.snapshot = []

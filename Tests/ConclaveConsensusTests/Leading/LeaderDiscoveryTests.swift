@@ -21,18 +21,20 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveAcceptedEpoch(10)])
     }
 
-    @Test("Nothing is told before the promise is stored")
+    @Test("Followers store their promises while the leader does, and the phase ends only with the leader's")
     func storedFirst() throws {
         var leader = try LeaderHarness()
         leader.savesAtOnce = false
         let two = leader.introduce(2)
         let three = leader.introduce(3)
         #expect(leader.actions() == [.saveAcceptedEpoch(1)])
-        #expect(leader.sent(two) == [])
-        leader.perform { $0.savedAcceptedEpoch(now: $1) }
         let expected = QuorumPacket(.leaderInfo, zxid: zxid(1, 0), data: [0, 1, 0, 0, 1])
         #expect(leader.packets(two) == [expected])
         #expect(leader.packets(three) == [expected])
+        for link in [two, three] { leader.ackEpoch(link, current: 0, last: .zero) }
+        #expect(leader.actions() == [] && leader.sent(two) == [])
+        leader.perform { $0.savedAcceptedEpoch(now: $1) }
+        #expect(leader.actions() == [.saveCurrentEpoch(1)])
     }
 
     @Test("LEADERINFO looks as captured, but for the byte which says that sessions are confirmed")
@@ -164,7 +166,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.machine.phase == .awaitingEpochAcks)
     }
 
-    @Test("Nothing is synchronised before the current epoch is stored")
+    @Test("Followers are synchronised while the leader stores its current epoch, and it leads only afterwards")
     func currentEpochFirst() throws {
         var leader = try LeaderHarness()
         leader.savesAtOnce = false
@@ -173,10 +175,29 @@ struct LeaderDiscoveryTests {
         leader.ackEpoch(two, current: 0, last: .zero)
         let three = leader.join(3)
         #expect(leader.actions() == [.saveAcceptedEpoch(1), .saveCurrentEpoch(1)])
-        #expect(leader.sent(two) == [Sent(.leaderInfo, zxid(1, 0))])
+        for link in [two, three] {
+            #expect(leader.sent(link) == [Sent(.leaderInfo, zxid(1, 0)), .diff(0, 0), .newLeader(1)])
+            let ack = QuorumPacket(.ack, zxid: zxid(1, 0)).bytes
+            leader.perform { $0.received(ack.span, on: link, now: $1) }
+        }
+        #expect(leader.machine.phase == .awaitingAcks && leader.sent(two) == [])
         leader.perform { $0.savedCurrentEpoch(now: $1) }
-        #expect(leader.sent(two) == [.diff(0, 0), .newLeader(1)])
-        #expect(leader.sent(three).suffix(2) == [.diff(0, 0), .newLeader(1)])
+        #expect(leader.machine.phase == .leading)
+    }
+
+    @Test("The only voter synchronises its observers after it has stored the epoch, and with it the id of its history")
+    func onlyVoter() throws {
+        var leader = try LeaderHarness(voters: [1], observers: [2])
+        leader.savesAtOnce = false
+        leader.machine = LeaderMachine(
+            options: leader.machine.options, configuration: try ensemble(voters: [1], observers: [2]), acceptedEpoch: 0,
+            currentEpoch: 0, lastZxid: .zero, history: makeLog(after: .zero), now: leader.now)
+        leader.perform { $0.savedAcceptedEpoch(now: $1) }
+        let observer = leader.introduce(2, observer: true)
+        leader.ackEpoch(observer, current: 0, last: .zero)
+        #expect(leader.sent(observer) == [Sent(.leaderInfo, zxid(1, 0))])
+        leader.perform { $0.savedCurrentEpoch(now: $1) }
+        #expect(leader.sent(observer) == [.diff(0, 0), .newLeader(1)])
     }
 
     @Test("Receipts that nobody waits for are ignored")

@@ -78,18 +78,6 @@ struct LeaderLeaseTests {
     }
 }
 
-struct LeaderHealthTests {
-    @Test("A disk has failed when it lags and does not move for the limit of beats")
-    func disk() {
-        var health = LeaderHealth(beatMilliseconds: 10)
-        let faults = ([1, 1, 2, 2, 2, 9] as [UInt32]).map { synced in
-            health.beat(synced: zxid(1, synced), committed: zxid(1, 9), now: .start)
-            return health.fault(limit: 3, hearsQuorum: true) != nil
-        }
-        #expect(faults == [false, false, false, false, true, false])
-    }
-}
-
 struct LearnerStreamTests {
     @Test(
         "Behind a snapshot packets wait up to the limit; one byte more gives up the queue or the learner",

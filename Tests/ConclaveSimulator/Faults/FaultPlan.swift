@@ -47,6 +47,7 @@ package struct FaultPlan: Sendable, Equatable {
         var random = SeededRandom(seed: seed ^ 0x6661_756C_7473_2121)
         if profile == .absences { return absences(using: &random, safetyMilliseconds) }
         if profile == .physics { return withPhysics(using: &random, safetyMilliseconds) }
+        if profile == .slowDisks { return withSlowDisks(using: &random) }
         if profile == .leaders { return leaders(using: &random, safetyMilliseconds) }
         var kinds = profile.kinds.filter { _ in random.chance(perMille: profile.kindsPerMille) }
         if kinds.isEmpty, !profile.kinds.isEmpty { kinds = [profile.kinds[random.index(below: profile.kinds.count)]] }
@@ -182,6 +183,8 @@ package struct FaultProfile: Sendable, Equatable {
 
     /// For runs with ``Physics``, in which a quorum is always well: see ``Stability``.
     package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
+    /// For runs with ``SlowSyncs``.
+    package static let slowDisks = FaultProfile("slow-disks", [.kill, .pause])
 
     /// Comes on top of another profile: see ``SimulationOptions/damagesDisks``.
     fileprivate static let damage: FaultProfile = {
@@ -198,6 +201,6 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders, .physics]).first { $0.name == name }
+        (all + [.leaders, .physics, .slowDisks]).first { $0.name == name }
     }
 }

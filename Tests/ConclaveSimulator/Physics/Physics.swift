@@ -17,6 +17,8 @@ package struct Physics: Sendable, Equatable {
     package var hasProxies = false
     /// A container's CPU limit, for all servers: they wait for a processor for the rest of the time.
     package var processorPercent: Int64 = 100
+    /// `nil` if the disks are fast.
+    package var slowSyncs: SlowSyncs?
 
     package init() {}
 

@@ -9,7 +9,7 @@ package struct Stability: Sendable {
     package private(set) var failovers = 0
 
     static let needless = "no needless election"
-    static let late = "a leader that hangs is replaced within a second and seven round trips"
+    static let late = "a leader that hangs is replaced within a second, seven round trips and six syncs"
 
     mutating func strike(_ server: Int, leads: Bool, until: Int64, deadline: Int64) {
         troubledUntil = max(troubledUntil, until)
@@ -50,7 +50,8 @@ extension Simulation {
         // with a CPU limit may be in the middle of a turn.
         let work =
             physics.nanoseconds(forBytes: 2 * (1 << 20) / Physics.scale) + (100 - physics.processorPercent) * 5_000_000
-        let limit = (1_000 + 7 * physics.roundTripMilliseconds) * 1_000_000 + work
+        let syncs = physics.slowSyncs?.failoverMilliseconds ?? 0
+        let limit = (1_000 + 7 * physics.roundTripMilliseconds + syncs) * 1_000_000 + work
         let isStarving = fault.kind == .slowProcess
         let until = min(world.time + fault.lastsMilliseconds * 1_000_000, options.safetyMilliseconds * 1_000_000)
         world.stability.strike(

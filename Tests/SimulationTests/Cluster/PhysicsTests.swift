@@ -27,4 +27,12 @@ import Testing
         let rules = ["no needless election", name == "worksWithoutBudget" ? "a server that is well is not left" : ""]
         #expect(failures.contains { rules.contains($0.violation?.rule ?? "none") })
     }
+
+    @Test("Disks that are slow everywhere cause no election and cost no lock")
+    func slowDisks() {
+        let report = ClusterSweep(.slowDisks, servers: .init(), clients: .init(planted: nil)) {
+            .withSlowDisks(seed: $0)
+        }.run(1...2)
+        #expect(report.failures.map(\.violation) == [] && report.answeredWrites > 20)
+    }
 }

@@ -60,9 +60,9 @@ import Testing
     @Test(
         "A server that does not wait for a step is rejected",
         arguments: [
-            ("FOLLOWERINFO received", "LeaderProcessFOLLOWERINFO"), ("offer stored", "LeaderProcessFOLLOWERINFO"),
+            ("FOLLOWERINFO received", "LeaderProcessFOLLOWERINFO"), ("offer stored", "LeaderProcessACKEPOCH"),
             ("LEADERINFO received", "FollowerProcessLEADERINFO"), ("promise stored", "FollowerProcessLEADERINFO"),
-            ("ACKEPOCH received", "LeaderProcessACKEPOCH"), ("leader's epoch stored", "LeaderSyncFollower"),
+            ("ACKEPOCH received", "LeaderProcessACKEPOCH"), ("leader's epoch stored", "LeaderProcessACKLD"),
             ("NEWLEADER received", "FollowerProcessNEWLEADER"), ("follower's epoch stored", "FollowerProcessNEWLEADER"),
             ("ACKLD received", "StateConsistent"), ("UPTODATE received", "StateConsistent"),
             ("PROPOSAL received", "FollowerProcessPROPOSAL"), ("follower's log stored", "FollowerProcessPROPOSAL"),

@@ -137,6 +137,7 @@ package struct ConfigurationSource: Sendable {
     ) throws(ZooKeeperError) {
         let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
         configuration.ensemble?.files = files
+        guard !configuration.continuesAlone else { return }
         guard let stored = try list(in: files.main), let me = configuration.ensemble?.me else { return }
         // Without reconfiguration, new servers never learn the stored list: the two lists could each have a majority.
         guard configuration.ensemble?.reconfigEnabled == true || stored.voters == declared.voters else {

@@ -17,6 +17,7 @@ package struct LoadedConfiguration: Sendable {
     /// A member that passed over the list in its data directory could serve beside the others, and give out the same locks.
     /// Blocks.
     package func checkStoredList() throws(ZooKeeperError) {
+        guard !configuration.continuesAlone else { return }
         let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
         // The start says what is wrong with a folder that cannot be read.
         guard configuration.ensemble?.files != files, let stored = try? ConfigurationSource.list(in: files.main) else {
@@ -34,7 +35,8 @@ package struct LoadedConfiguration: Sendable {
         let voters = stored.voters.map { "\($0)" }.joined(separator: ", ")
         let text = "this is the data of an ensemble with the voters \(voters), and the configuration says otherwise"
         return ZooKeeperError(
-            .badConfiguration, message: "\(files.main): \(text); list them, or remove this file to leave that ensemble")
+            .badConfiguration,
+            message: "\(files.main): \(text); list them, or leave that ensemble with 'conclave data continue-alone'")
     }
 
     /// Writes `myid` if the id has come from the environment, so that a volume tells whose it is. Blocks.

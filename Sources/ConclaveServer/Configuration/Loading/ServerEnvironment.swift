@@ -81,6 +81,10 @@ struct ServerEnvironment: Sendable {
                 Assignment(origin: variable, key: key, value: String($0[...].trimmed))
             }
         }
+        // A StatefulSet has volumes of a fixed size, which the official image's default of never purging would fill.
+        if variables[Self.idVariable] == "ordinal" {
+            all.removeAll { $0.key == "autopurge.purgeInterval" && variables[$0.origin] == nil }
+        }
         for name in Self.imageLists {
             let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)
             // Such a word may be the rest of a password, so it must not be reported as an unknown key.

@@ -100,7 +100,6 @@ spec:
                 secretKeyRef: {name: conclave, key: superDigest, optional: true}
             - {name: ZOO_DATA_DIR, value: /data}
             - {name: ZOO_DATA_LOG_DIR, value: /data}
-            - {name: ZOO_AUTOPURGE_PURGEINTERVAL, value: 10m}
             - {name: ZOO_INIT_LIMIT, value: "10"}
             - {name: ZOO_SYNC_LIMIT, value: "5"}
             # A pod's name may lead nowhere, or to its last address, for some seconds.

@@ -1,0 +1,109 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+
+/// Decides when a leader, or a server that has just been elected, makes way because its disk or its processor is slow.
+///
+/// There is one rule: the server has been held up for its whole patience, and a quorum of the other voters reports that
+/// it does much better. Volumes and processors are often throttled on all servers at once. An election then gains
+/// nothing, and its syncs could cost every client its locks.
+///
+/// The wait for the disk is counted in beats instead of being read from the clock, so that a pause of the whole process
+/// is not blamed on the disk.
+struct LeaderHealth: Sendable {
+    /// What holds the server up.
+    struct Complaint: Sendable, CustomStringConvertible {
+        enum Resource { case disk, processor }
+
+        let resource: Resource
+        /// Reports that were asked for before this moment are no evidence: the others may have slowed down since.
+        let since: Instant
+        let milliseconds: Int64
+
+        var description: String {
+            switch resource {
+            case .disk: "disk stall: a write has waited \(milliseconds) ms for its sync"
+            case .processor: "CPU starvation: it got hardly any processor time for \(milliseconds) ms"
+            }
+        }
+    }
+
+    /// Another disk must be this many times as fast. A failover under load waits for up to six syncs of the other
+    /// servers, so stepping down never costs more than the stall has cost already.
+    static let syncFactor: Int64 = 8
+    /// Another server must wait for a processor for less than this share of its time.
+    private static let healthyWaitPercent: Int64 = 33
+
+    var processor = ProcessorShare()
+    private(set) var lastBeat = Instant.start
+    /// The write that the recent beats have found waiting, which is identified by its start.
+    private var stall: (write: Instant, complaint: Complaint)?
+
+    /// - Parameter write: when the write began that holds the server up; `nil` if none does.
+    /// - Returns: what has held the server up since the previous beat or longer.
+    mutating func beat(milliseconds: Int64, write: Instant?, now: Instant) -> [Complaint] {
+        lastBeat = now
+        let before = stall?.write == write ? stall?.complaint : nil
+        let waited = (before?.milliseconds ?? 0) + milliseconds
+        stall = write.map { ($0, Complaint(resource: .disk, since: before?.since ?? now, milliseconds: waited)) }
+        return [before == nil ? nil : stall?.complaint, processor.starvation].compactMap(\.self)
+    }
+
+    /// Whether a quorum of the other voters would do better.
+    ///
+    /// - Parameters:
+    ///   - assumedSync: stands for the syncs of voters that report no delays, such as Apache's servers.
+    ///   - limit: after a disk stall of this length, any voter that answers counts as better.
+    static func othersDoBetter(
+        than complaint: Complaint, _ elector: borrowing Elector, assumedSyncMilliseconds assumedSync: Int64,
+        limitMilliseconds limit: Int64, now: Instant
+    ) -> Bool {
+        let monitor = elector.monitor
+        // If an earlier leader has starved too, the load follows the leader wherever it runs.
+        if complaint.resource == .processor, monitor.hasAnybodyStarved(now: now) { return false }
+        return elector.machine.othersFormQuorum { voter in
+            let report = monitor.report(of: voter)
+            if let report, report.askedAt < complaint.since { return false }
+            switch complaint.resource {
+            case .disk:
+                let sync = report?.delays.syncMilliseconds ?? assumedSync
+                return sync <= complaint.milliseconds / syncFactor || complaint.milliseconds >= limit
+            case .processor: return report?.delays.processorWaitPercent ?? 100 < healthyWaitPercent
+            }
+        }
+    }
+}
+
+/// Measures how much of its time a server's event loop waits for a processor.
+///
+/// It goes by the time for which the thread was ready but not running. Late heartbeats would also blame a leader that
+/// has much work, and the next leader would have the same work.
+struct ProcessorShare: Sendable {
+    /// With less processor time than this leaves, a leader can send heartbeats and hardly anything else.
+    private static let starvedWaitPercent: Int64 = 95
+
+    /// A moving average over the last few samples.
+    private(set) var waitPercent: Int64 = 0
+    /// The series of starved samples that reaches to the present.
+    private var starved: (start: Instant, firstSample: Instant)?
+    private var last: (at: Instant, waitedMilliseconds: Int64)?
+
+    /// Takes a sample if the period has passed.
+    ///
+    /// - Parameter measure: returns the total time for which the thread has waited for a processor.
+    mutating func sample(everyMilliseconds period: Int64, now: Instant, _ measure: () -> Int64?) {
+        guard period > 0, last.map({ now.milliseconds(since: $0.at) >= period }) ?? true, let waited = measure(),
+            let before = exchange(&last, with: (now, waited))
+        else { return }
+        let percent = min(100, max(0, waited - before.waitedMilliseconds) * 100 / now.milliseconds(since: before.at))
+        waitPercent = (waitPercent + percent) / 2
+        starved = percent < Self.starvedWaitPercent ? nil : starved ?? (before.at, now)
+    }
+
+    /// A single wait does not count, however long it was, because the whole machine may have paused.
+    var starvation: LeaderHealth.Complaint? {
+        guard let starved, let end = last?.at else { return nil }
+        let milliseconds = end == starved.firstSample ? 0 : end.milliseconds(since: starved.start)
+        return .init(resource: .processor, since: starved.firstSample, milliseconds: milliseconds)
+    }
+}

@@ -1,0 +1,88 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+
+/// Feeds ``LeaderHealth`` with the state of the disk and the election.
+extension Member {
+    /// Since when a write waits for its sync. Epochs count only where the disk is watched as closely as everything else.
+    var diskWaitsSince: Instant? {
+        guard options.leaderTimeoutMilliseconds > 0, let step = storage.writesSince else {
+            return storage.backlog.waitsSince
+        }
+        return min(step, storage.backlog.waitsSince ?? step)
+    }
+
+    var delays: PeerPulse.Delays {
+        PeerPulse.Delays(
+            syncMilliseconds: max(storage.slowestSyncMilliseconds, now.milliseconds(since: diskWaitsSince ?? now)),
+            processorWaitPercent: health.processor.waitPercent)
+    }
+
+    /// How long the disks may keep followers from connecting, which they do only when their logs are synced.
+    var diskAllowanceMilliseconds: Int64 {
+        let reported = membership.otherVoters.compactMap { elector.monitor.report(of: $0)?.delays.syncMilliseconds }
+        return LeaderHealth.syncFactor * max(storage.slowestSyncMilliseconds, reported.max() ?? 0)
+    }
+
+    /// Whether this server should enter an election without being a candidate, because its disk has stalled already.
+    var isTooSlowToLead: Bool {
+        let waited = now.milliseconds(since: diskWaitsSince ?? now)
+        return waited >= patienceMilliseconds
+            && othersDoBetter(than: .init(resource: .disk, since: .start, milliseconds: waited))
+    }
+
+    /// When ``checkHealth(isDispensable:)`` is wanted.
+    var healthDeadline: Instant { server.role == .leader && blockingWrite == nil ? .distantFuture : nextHealthBeat }
+
+    /// Checks a server that leads or has been elected. If it has to make way, it is no candidate in the next election.
+    ///
+    /// - Parameter isDispensable: `false` for a leader whose followers are too few to go on without it.
+    /// - Returns: the reason for making way.
+    mutating func checkHealth(isDispensable: Bool = true) -> String? {
+        guard now >= nextHealthBeat else { return nil }
+        let complaints = health.beat(milliseconds: healthBeatMilliseconds, write: blockingWrite, now: now)
+        guard !complaints.isEmpty || server.role != .leader else { return nil }
+        for voter in membership.otherVoters where elector.monitor.settings(of: voter) != nil {
+            elector.ask(voter, now: now)
+        }
+        let roundTrip = elector.roundTripMilliseconds
+        for complaint in complaints where isDispensable {
+            // A starved thread samples rarely, so it would notice the end of a whole patience too late.
+            let beats = Int64(EnsembleOptions.beatsPerTimeout - (complaint.resource == .disk ? 0 : 2))
+            let limit = (beats + roundTrip / healthBeatMilliseconds) * healthBeatMilliseconds
+            guard complaint.milliseconds >= limit, othersDoBetter(than: complaint) else { continue }
+            if complaint.resource == .processor { elector.starved(now: now) }
+            candidacy.standAside(roundTripMilliseconds: roundTrip, now: now)
+            return complaint.description
+        }
+        return nil
+    }
+
+    /// Followers that report no delays leave a serving leader all of `syncLimit`, because writes commit without its
+    /// disk. A candidate holds everything up, so it assumes that their disks are as fast as its own has been.
+    private func othersDoBetter(than complaint: LeaderHealth.Complaint) -> Bool {
+        LeaderHealth.othersDoBetter(
+            than: complaint, elector,
+            assumedSyncMilliseconds: server.role == .leader ? .max : storage.slowestSyncMilliseconds,
+            limitMilliseconds: options.syncMilliseconds, now: now)
+    }
+
+    /// The start of the write that holds this server up. A leader's write counts only once a quorum has committed
+    /// without it, because only then have the followers measured the same write.
+    private var blockingWrite: Instant? {
+        let isBlocking = server.role == .leader ? log.committedThrough > log.syncedThrough : diskWaitsSince != nil
+        return isBlocking ? storage.writesSince : nil
+    }
+
+    private var patienceMilliseconds: Int64 {
+        guard server.role == .leader else { return candidacy.patienceMilliseconds }
+        let timeout = options.leaderTimeoutMilliseconds
+        return min(timeout > 0 ? timeout : .max, options.syncMilliseconds)
+    }
+
+    private var healthBeatMilliseconds: Int64 { max(1, patienceMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)) }
+
+    private var nextHealthBeat: Instant {
+        max(health.lastBeat, candidacy.attemptSince ?? .start).advanced(byMilliseconds: healthBeatMilliseconds)
+    }
+}

@@ -1,0 +1,70 @@
+import ConclaveCore
+import ConclaveReplica
+import ConclaveSimulator
+import ConclaveStorage
+import Testing
+
+/// Three servers shrink to one, which takes writes. Then the other two return on their old disks.
+struct SuccessionTests {
+    private var ring: ReplicaRing
+
+    init() throws {
+        ring = try ReplicaRing(3, apart: false, configure: { $0.readOnlyMode = true })
+        ring.advance(milliseconds: 1_000)
+        try ring.write(1...4)
+        for id in ring.ids { ring.cut(id) }
+        try decide(.continueAlone, on: 1, voters: [1])
+        try ring.write(5...6)
+        try ring.crash(1, voters: ring.ids)
+    }
+
+    private mutating func decide(_ decision: Decision, on id: ServerID, voters: [ServerID]? = nil) throws {
+        try ring.crash(id, voters: voters) { $0.put([], at: "/data/" + decision.fileName) }
+        ring.advance(milliseconds: 5_000)
+    }
+
+    private mutating func meet(_ ids: [ServerID]) {
+        for id in ids { ring.heal(id) }
+        ring.advance(milliseconds: 8_000)
+    }
+
+    @Test(
+        "The stale pair stops serving when it meets the successor, and a restart does not end that",
+        arguments: [false, true])
+    mutating func waits(pairStartsFirst: Bool) throws {
+        if pairStartsFirst {
+            meet([2, 3])
+            try #require(ring.serving == [2, 3])
+        }
+        meet(ring.ids)
+        #expect(ring.role(2) == .none && ring.role(3) == .none)
+        #expect(ring.hasSaid(2, "last zxid 0x200000003 at Tue Nov 14") && ring.hasSaid(2, "last zxid 0x100000005 at"))
+        ring.cut(1)
+        for id: ServerID in [2, 3] { try ring.crash(id) }
+        meet([2, 3])
+        #expect(ring.role(2) == .none && ring.role(3) == .none)
+    }
+
+    @Test("Members that give up their stale copies get every write of the successor, and keep their old files")
+    mutating func givesUp() throws {
+        meet(ring.ids)
+        try decide(.giveUp, on: 2)
+        #expect(ring.serving == [1, 2])
+        try decide(.giveUp, on: 3)
+        #expect(ring.allServe(1...6))
+        #expect(ring.disk(3).contents(of: SimulatedDisk.folder + FileName.replaced + "/1/log.100000001") != nil)
+    }
+
+    @Test("The operator can return to the replaced history by accepting the loss of the successor's writes")
+    mutating func returns() throws {
+        meet(ring.ids)
+        try decide(.giveUp, on: 1)
+        for id: ServerID in [2, 3] { try decide(.acceptLoss, on: id) }
+        #expect(ring.allServe(1...4) && !ring.shows(5, at: 1))
+    }
+
+    @Test("A server that is to continue alone does not start while its list has other voters")
+    mutating func listUnchanged() {
+        #expect(throws: StorageError.self) { try decide(.continueAlone, on: 2) }
+    }
+}

@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 #: How long the processes of a command get to stop their servers and remove their files.
@@ -12,15 +13,34 @@ GRACE_SECONDS = 20
 
 def run(command: str, root: Path, limit_seconds: float) -> int | None:
     """Returns the command's exit status, or None if its time is over."""
-    process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", command], cwd=root,
-                               stdin=subprocess.DEVNULL, start_new_session=True)
+    process = None
     try:
+        with interrupts_deferred():
+            process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", command], cwd=root,
+                                       stdin=subprocess.DEVNULL, start_new_session=True)
         return process.wait(limit_seconds)
     except subprocess.TimeoutExpired:
         return None
     finally:
-        end_session(process.pid)
-        process.wait()
+        if process:
+            end_session(process.pid)
+            process.wait()
+
+
+@contextlib.contextmanager
+def interrupts_deferred() -> Iterator[None]:
+    """Delays KeyboardInterrupt to the end of the block. Raised inside Popen, it would lose the id of a running command."""
+    kinds = [kind for kind in signal.Signals if signal.getsignal(kind) is signal.default_int_handler]
+    received: list[int] = []
+    for kind in kinds:
+        signal.signal(kind, lambda number, _: received.append(number))
+    try:
+        yield
+    finally:
+        for kind in kinds:
+            signal.signal(kind, signal.default_int_handler)
+    if received:
+        raise KeyboardInterrupt
 
 
 def end_session(session: int) -> None:

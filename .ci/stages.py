@@ -30,6 +30,7 @@ SWEEPS = {
     "--servers 1 --profile faults": 50,
     "--limits --profile faults": 50,
     "--moves": 10,
+    "--profile expiries": 100,
     "--profile physics": 1000,
     "--specification --profile slow-disks": 500,
     "--recipes --profile faults": 100,

@@ -17,8 +17,8 @@ struct PlantedTable {
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
         "skipsTruncation": 52, "takesFailedSyncForDone": 156, "handsOnGaps": 74, "overstaysLease": 247,
-        "revivesSessions": 1701, "countsHoldFromAnswer": 1854, "votesWithEmptyDisk": 48, "takesRepetitionForNew": 50,
-        "removesByName": 75, "closesBeforeRepairs": 72, "countsRefusals": 570,
+        "votesWithEmptyDisk": 48, "revivesSessions": 42,
+        "removesByName": 58, "closesBeforeRepairs": 132, "countsRefusals": 58,
     ]
 
     let arguments: SimulateArguments
@@ -66,6 +66,9 @@ struct PlantedTable {
             // As many runs as the others get, all of the one profile.
             arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.leaders]
+        }
+        if [.revivesSessions, .countsHoldFromAnswer].contains(PlantedBug(rawValue: bug)) {
+            arguments.profiles = [.expiries]
         }
         if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
         if PlantedBug(rawValue: bug)?.needsSlowDisks == true { arguments.profiles = [.slowDisks] }

@@ -48,6 +48,7 @@ package struct FaultPlan: Sendable, Equatable {
         if profile == .absences { return absences(using: &random, safetyMilliseconds) }
         if profile == .physics { return withPhysics(using: &random, safetyMilliseconds) }
         if profile == .slowDisks { return withSlowDisks(using: &random) }
+        if profile == .expiries { return expiries(using: &random, safetyMilliseconds) }
         if profile == .leaders { return leaders(using: &random, safetyMilliseconds) }
         var kinds = profile.kinds.filter { _ in random.chance(perMille: profile.kindsPerMille) }
         if kinds.isEmpty, !profile.kinds.isEmpty { kinds = [profile.kinds[random.index(below: profile.kinds.count)]] }
@@ -87,6 +88,22 @@ package struct FaultPlan: Sendable, Equatable {
                         kind, atMilliseconds: time, lastsMilliseconds: lasts, target: .leader, choice: random.next()))
             }
             time += lasts + random.between(200...700)
+        }
+        return FaultPlan(faults: faults)
+    }
+
+    /// Clients pause or are cut off for about a session timeout. The network is slow before, so that answers are under way.
+    private static func expiries(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
+        var faults: [PlannedFault] = []
+        func add(_ kind: FaultKind, at time: Int64, lasting range: ClosedRange<Int64>) {
+            faults.append(
+                PlannedFault(
+                    kind, atMilliseconds: time, lastsMilliseconds: random.between(range), target: .server(0),
+                    choice: random.next()))
+        }
+        for time in stride(from: 600, to: safetyMilliseconds, by: 700) {
+            add(.slowNetwork, at: time, lasting: 50...150)
+            add(random.chance(perMille: 500) ? .pauseClient : .isolateClient, at: time + 100, lasting: 700...4_500)
         }
         return FaultPlan(faults: faults)
     }
@@ -181,6 +198,9 @@ package struct FaultProfile: Sendable, Equatable {
     /// Leaders that are replaced while their clients still ask them: see ``FaultPlan``.
     package static let leaders = FaultProfile("leaders", [.isolateFromServers, .pause, .drift])
 
+    /// Clients that return at about the moment at which their sessions expire: see ``FaultPlan``.
+    package static let expiries = FaultProfile("expiries", [.slowNetwork, .pauseClient, .isolateClient])
+
     /// For runs with ``Physics``, in which a quorum is always well: see ``Stability``.
     package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
     /// For runs with ``SlowSyncs``.
@@ -201,6 +221,6 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders, .physics, .slowDisks]).first { $0.name == name }
+        (all + [.leaders, .expiries, .physics, .slowDisks]).first { $0.name == name }
     }
 }

@@ -10,7 +10,7 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data of earlier releases opens whole", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8"]
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0"]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../Vectors/releases/" + name)

@@ -26,6 +26,9 @@ struct JavaOptions: Sendable {
         "ssl.clientHostnameVerification", "sslQuorum", "quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl",
         "quorum.auth.serverRequireSasl", "conclave.refuseUnlisted", "conclave.ignoreListedClientPort",
     ]
+    /// These names are so specific that an option means them even if its prefix is missing or misspelt.
+    private static let authenticationFlags = ["sessionRequireClientSASLAuth", "enforce.auth.enabled"]
+    private static let offValues = ["false", "no", "off", "0"]
     /// The other protecting keys that count only in the file, each with the values that ask for no protection.
     private static let protectingFileKeys: [String: [String]] = [
         "secureClientPort": [""], "conclave.loginFile": [""], "conclave.users": [""],
@@ -124,17 +127,22 @@ struct JavaOptions: Sendable {
             if configuration.ensemble?.security.servesTLS == true { used.append(security.quorumKeys) }
             return used.first { $0.revocationLists == nil }.map { "needs Java; set \($0.prefix)crl=true instead" }
         }
-        guard isZooKeepers(option.name) else { return nil }
+        guard isZooKeepers(option.name) else {
+            let meant = authenticationFlags.first { option.name == $0 || option.name.hasSuffix("." + $0) }
+            return offValues.contains(value)
+                ? nil : meant.map { "is unknown; did you mean -D\(ConfigurationKey.prefix)\($0)?" }
+        }
         // The family "admin." matches the misspelt keys of the admin port, too.
         guard let key = ConfigurationKey.find(option.name), key.name != "admin." else {
-            guard value == "true", let meant = ConfigurationKey.suggestion(for: name), protectingFlags.contains(meant)
+            guard !offValues.contains(value), let meant = ConfigurationKey.suggestion(for: name),
+                protectingFlags.contains(meant)
             else { return nil }
             return "is unknown; did you mean \(meant)?"
         }
         // A standalone server has no connections to other servers that could be protected.
         guard key.ensemble == nil || configuration.ensemble != nil else { return nil }
         let harmless: [String]? =
-            protectingFlags.contains(name) ? ["false", "no", "off", "0"] : protectingFileKeys[name]
+            protectingFlags.contains(name) ? offValues : protectingFileKeys[name]
         guard let harmless, !harmless.contains(value) else { return nil }
         let consequence = ConfigurationKey.consequence(without: name)
         if key.reading == .file { return "counts only in the file, as \(name)\(consequence)" }

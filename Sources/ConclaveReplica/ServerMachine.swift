@@ -48,9 +48,10 @@ package struct ServerMachine: Sendable {
     var tree: DataTree { @inline(__always) _read { yield pipeline.tree } }
     var role: ServingRole { sessions.role }
     private var now: Instant { connections.now }
-    private var load: ServerLoad {
-        options.backPressure.load(
-            requests: pipeline.count + forwarder.count, bytes: pipeline.requestBytes + forwarder.requestBytes)
+    @inline(__always) private var load: ServerLoad {
+        let count = pipeline.count &+ forwarder.count
+        guard count > 0 else { return .normal }
+        return options.backPressure.load(requests: count, bytes: pipeline.requestBytes &+ forwarder.requestBytes)
     }
 
     private mutating func advance(to moment: Moment) {
@@ -137,6 +138,7 @@ package struct ServerMachine: Sendable {
             connections.endDelay(slot)
             proceed(slot)
         }
+        for ping in connections.takeLatePings() { read(ping, ByteReader([])) }
         sessions.expireGlobal(&connections, &pipeline)
         if role.isPreparing { pipeline.deleteExpiredNodes(authenticator.options, now: now) }
         if handshake.endsWaiting(now: now) { resumePaused() }
@@ -363,7 +365,6 @@ package struct ServerMachine: Sendable {
         case .sync: if case .sync(let path)? = request.decode(body) { return sync(request, path, body) }
         // The leader knows an upgraded session only after the transaction that makes it.
         case .ping where role.asksAboutSessions && !sessions.local.isUpgrading(request.session): return ping(request)
-        case .ping where role == .standalone && request.xid == ReservedXid.ping: return read(request, body)
         case .deleteContainer:
             return role.isLearning ? connections.refuse(request, .badArguments) : write(request, body)
         case let operation where operation.isWrite:
@@ -375,7 +376,7 @@ package struct ServerMachine: Sendable {
             }
         default: break
         }
-        if !connections.defers(request, body) { read(request, body) }
+        if !connections.defers(request, body, limitsPings: role == .standalone) { read(request, body) }
     }
 
     /// Answers what needs no transaction, when no write of its connection is before it.

@@ -169,18 +169,18 @@ struct PipelineTests {
         #expect(try server.perform(.sync(path: "/b"), on: other).body == .path("/b"))
     }
 
-    @Test("A ping does not wait for the write before it")
+    @Test("Pings are answered in the order of the requests, as the reference does")
     func pings() throws {
         var server = MachineHarness()
         let client = try server.connect().id
         let write = server.send(.create("/a"), on: client)
         server.send(.ping, on: client, xid: ReservedXid.ping)
-        guard case .reply(let first)? = try server.next(client) else { throw MachineHarness.HarnessError.noReply }
+        #expect(try server.next(client) == nil)
         server.sync()
-        guard case .reply(let second)? = try server.next(client, for: .create2) else {
-            throw MachineHarness.HarnessError.noReply
-        }
-        #expect(first.header.xid == ReservedXid.ping && second.header.xid == write)
+        guard case .reply(let first)? = try server.next(client, for: .create2),
+            case .reply(let second)? = try server.next(client)
+        else { throw MachineHarness.HarnessError.noReply }
+        #expect(first.header.xid == write && second.header.xid == ReservedXid.ping)
         server.send(.ping, on: client, xid: ReservedXid.ping)
         guard case .reply(let alone)? = try server.next(client) else { throw MachineHarness.HarnessError.noReply }
         #expect(alone.header.xid == ReservedXid.ping && alone.header.error == .ok)

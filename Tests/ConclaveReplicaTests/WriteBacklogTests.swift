@@ -104,8 +104,10 @@ struct WriteBacklogTests {
         #expect(pings == 5)
     }
 
-    @Test("A standalone server answers a ping while a write waits for its disk, and reads ahead only up to a limit")
-    func standalone() throws {
+    @Test(
+        "A standalone server answers a ping while a write waits for its disk, and reads ahead only up to a limit or a close",
+        arguments: [false, true])
+    func standalone(closes: Bool) throws {
         var options = ServerOptions()
         (options.backPressure.outstandingLimit, options.backPressure.outstandingBytes) = (1, 16 * 20_000)
         var server = MachineHarness(options)
@@ -113,8 +115,9 @@ struct WriteBacklogTests {
         for request in long(1...2) { server.send(request, on: client) }
         let sent = server.machine.connections.statistics.sent
         server.send(.ping, on: client, xid: ReservedXid.ping)
+        server.advance(milliseconds: 250)
         #expect(server.machine.connections.statistics.sent == sent + 1 && !server.paused.contains(client))
-        for request in long(3...3) { server.send(request, on: client) }
+        for request in closes ? [.closeSession] : long(3...3) { server.send(request, on: client) }
         #expect(server.paused.contains(client))
     }
 

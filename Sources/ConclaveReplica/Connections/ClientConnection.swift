@@ -61,8 +61,14 @@ struct ClientConnection: Sendable {
 
     var isClosing: Bool { if case .closing = phase { true } else { false } }
 
-    /// Whether it has its session, and has logged in if the server demands that.
-    var isAdmitted: Bool { if case .established = phase { credentials.isAdmitted } else { false } }
+    /// While a mebibyte of replies waits for the client, no more of its requests are processed.
+    @inline(__always) var hasRoomForReplies: Bool { output.count < 1 << 20 }
+
+    /// Whether the pings behind its held requests are answered. That is needless if it only waits for the next turn.
+    var getsPingsEarly: Bool {
+        guard case .established = phase else { return false }
+        return credentials.isAdmitted && delay != .untilTurn && hasRoomForReplies && !pings.hasSeenClose
+    }
 
     mutating func nextHeldPing() -> RequestHeader? { pings.next(in: decoder) }
 

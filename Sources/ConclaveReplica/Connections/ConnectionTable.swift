@@ -6,8 +6,6 @@ import ConclaveWire
 ///
 /// A connection has a *slot* while it is open, so that no request has to look it up.
 struct ConnectionTable: Sendable {
-    /// Bytes waiting for one connection above which no more of its requests are processed.
-    private static let outputHighWaterBytes = 1 << 20
     /// An output buffer of this size is handed over or let go, instead of being used again.
     private static let largeOutputBytes = 1 << 16
 
@@ -26,6 +24,7 @@ struct ConnectionTable: Sendable {
     private var slotOfSession: [SessionID: Int] = [:]
     private var freeSlots: [Int] = []
     private var freshCount = 0
+    private var pingsDue = Instant.distantFuture
     private var paused = RingBuffer<ConnectionID>()
     private var dirty: [(slot: Int, id: ConnectionID)] = []
     private var actions: [ServerAction] = []
@@ -98,9 +97,9 @@ struct ConnectionTable: Sendable {
         for slot in slots.indices where slots[slot].session != nil { close(slot, reason) }
     }
 
-    /// When ``closeSilent()`` is wanted. On whole seconds, so that it does not move with every event.
+    /// When ``takeLatePings()`` or ``closeSilent()`` is wanted. Whole seconds keep the latter from moving with every event.
     var nextDeadline: Instant {
-        freshCount > 0 ? Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000) : .distantFuture
+        freshCount > 0 ? min(pingsDue, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000)) : pingsDue
     }
 
     /// Closes those that have not asked for a session in time.
@@ -263,11 +262,19 @@ struct ConnectionTable: Sendable {
 
     /// Queues a read if the connection has writes in flight.
     @inline(__always)
-    mutating func defers(_ request: Request, _ body: ByteReader) -> Bool {
+    mutating func defers(_ request: Request, _ body: ByteReader, limitsPings: Bool = false) -> Bool {
         guard slots[request.slot].order.outstanding > 0 else { return false }
+        if limitsPings, request.operation == .ping { pingsDue = min(pingsDue, ReplyOrder.pingDeadline(now: now)) }
         statistics.unanswered &+= 1
         slots[request.slot].order.append(.read(request, body: Array(body.bytes[body.offset..<body.end])))
         return true
+    }
+
+    mutating func takeLatePings() -> [Request] {
+        guard now >= pingsDue else { return [] }
+        let pings = slots.indices.flatMap { slots[$0].isClosing ? [] : slots[$0].order.takePings() }
+        (pingsDue, statistics.unanswered) = (.distantFuture, statistics.unanswered - pings.count)
+        return pings
     }
 
     /// Refuses a request after the writes that the connection has sent before.
@@ -369,7 +376,7 @@ struct ConnectionTable: Sendable {
     /// Whether the connection's next request may be taken.
     @inline(__always)
     func mayProceed(_ slot: Int, under load: ServerLoad) -> Bool {
-        slots[slot].output.count < Self.outputHighWaterBytes && slots[slot].delay == .none
+        slots[slot].hasRoomForReplies && slots[slot].delay == .none
             && (load == .normal || load == .high && slots[slot].order.outstanding == 0)
     }
 
@@ -378,15 +385,14 @@ struct ConnectionTable: Sendable {
     mutating func hold(_ slot: Int, under load: ServerLoad) -> SessionID? {
         let waitingBytes = slots[slot].decoder.pendingBytes
         if load == .throttled, slots[slot].throttled.bytes == 0 { slots[slot].throttled = (waitingBytes, now) }
-        // The next turn comes soon, and a client that reads no replies would not see the answers.
-        let answersPings =
-            slots[slot].isAdmitted && slots[slot].delay != .untilTurn
-            && slots[slot].output.count < Self.outputHighWaterBytes
-        pause(slot, readsAhead: answersPings && waitingBytes < options.backPressure.readAheadBytes)
-        return answersPings ? slots[slot].session : nil
+        pause(slot, readsAhead: slots[slot].getsPingsEarly && waitingBytes < options.backPressure.readAheadBytes)
+        return slots[slot].getsPingsEarly ? slots[slot].session : nil
     }
 
-    mutating func nextHeldPing(_ slot: Int) -> RequestHeader? { slots[slot].nextHeldPing() }
+    mutating func nextHeldPing(_ slot: Int) -> RequestHeader? {
+        defer { if slots[slot].pings.hasSeenClose { pause(slot) } }
+        return slots[slot].nextHeldPing()
+    }
 
     @inline(__always)
     mutating func hasAnswered(_ header: RequestHeader, _ slot: Int) -> Bool { slots[slot].pings.hasFound(header) }

@@ -2,10 +2,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 import ConclaveWire
+import TestLanes
 import Testing
 
 /// A small tree that is overwritten again and again.
-struct DiskUseTests {
+@Suite(.aside) struct DiskUseTests {
     private func ring(purges: Bool = true, shortLogBytes: Int? = nil, capacity: Int? = nil) throws -> ReplicaRing {
         var rules = StorageRules()
         (rules.purgesAfterSnapshots, rules.snapshotsInProportion) = (purges, true)

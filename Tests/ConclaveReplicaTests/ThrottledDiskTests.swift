@@ -3,10 +3,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 import ConclaveWire
+import TestLanes
 import Testing
 
 /// Disks that are slow on all servers. Where each sync takes a second, the seconds count the syncs in series.
-struct ThrottledDiskTests {
+@Suite(.aside) struct ThrottledDiskTests {
     /// Advances until a condition holds, and returns the whole seconds that this took.
     private func seconds(_ ring: inout ReplicaRing, until isDone: (inout ReplicaRing) throws -> Bool) rethrows -> Int {
         var steps = 0
@@ -68,6 +69,19 @@ struct ThrottledDiskTests {
             ring.advance(milliseconds: 400)
         }
         #expect(ring.leader != nil && (ring.leader != leader) == stepsDown)
+    }
+
+    @Test("A slow period that is long over does not protect a leader whose disk stalls")
+    func fading() throws {
+        var (ring, leader, followers) = try ReplicaRing.beating()
+        ring.syncMilliseconds = { _ in 1_500 }
+        let (client, _) = try ring.greet(leader, .new(timeout: 40_000))
+        ring.syncMilliseconds = { _ in 0 }
+        ring.advance(milliseconds: 25_000)
+        ring.stopDisk(leader)
+        ring.create(1...1, on: client, at: leader)
+        ring.advance(milliseconds: 950)
+        #expect(followers.contains(try #require(ring.leader)))
     }
 
     @Test("An elected server waits for followers whose disks are still busy with their logs", arguments: [3, 5])

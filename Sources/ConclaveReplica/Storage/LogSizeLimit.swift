@@ -18,7 +18,7 @@ struct LogSizeLimit: Sendable {
     /// free space that leaves room for those that follow it. Without a purge, an early snapshot would free nothing.
     func bytes(treeBytes: Int) -> Int {
         let usual = max(rules.shortLogBytes, 2 * treeBytes)
-        guard rules.purgesAfterSnapshots else { return usual }
+        guard rules.purgesAfterSnapshots || rules.purgeMilliseconds > 0 else { return usual }
         return min(usual, max(Self.leastBytes, freeBytes / (min(rules.retainedSnapshots, 1 << 20) + 1)))
     }
 
@@ -42,8 +42,8 @@ struct LogSizeLimit: Sendable {
 extension StorageRules {
     /// Names the configuration key that reduces the disk use of a server with these rules.
     package var adviceOnSpace: String {
-        if !purgesAfterSnapshots {
-            "Enlarge the volume, or purge old files sooner with autopurge.purgeInterval=1m"
+        if !purgesAfterSnapshots, !(1...1_000).contains(purgeMilliseconds) {
+            "Enlarge the volume, or purge old files promptly with autopurge.purgeInterval=1s"
         } else if retainedSnapshots > 3 {
             "Enlarge the volume, or keep fewer snapshots with autopurge.snapRetainCount=3"
         } else {

@@ -35,8 +35,10 @@ struct StorageScheduler: Sendable {
     private(set) var backlog = DiskBacklog()
     /// When storage was given the short write that it is busy with; `nil` if there is none.
     private(set) var writesSince: Instant?
-    /// How long the slowest of the recent writes took. It fades by a sixteenth with each faster write.
+    /// How long the slowest of the recent writes took. It fades by a sixteenth with each faster write, and by half for
+    /// every five seconds that the disk was idle before that write.
     private(set) var slowestSyncMilliseconds: Int64 = 0
+    private var measuredAt = Instant.start
     private(set) var isStopping = false
     private(set) var isClosed = false
 
@@ -102,7 +104,10 @@ struct StorageScheduler: Sendable {
     /// Any step but a transaction.
     mutating func add(_ step: StorageStep) {
         if step.changesHistory { changes += 1 }
-        steps.append((dispatchedProposals + proposals.count, step))
+        let place = dispatchedProposals + proposals.count
+        // Each record is complete, so of two in a row only the later one needs its syncs.
+        if case .saveHistory = step, case (place, .saveHistory)? = steps.last { _ = steps.popLast() }
+        steps.append((place, step))
     }
 
     /// What ``dispatch(now:)`` has begun.
@@ -142,7 +147,10 @@ struct StorageScheduler: Sendable {
     /// - Parameter now: `nil` if the duration of the step says nothing about the disk.
     mutating func stepDone(now: Instant? = nil) {
         if let now, let writesSince {
-            slowestSyncMilliseconds = max(now.milliseconds(since: writesSince), slowestSyncMilliseconds * 15 / 16)
+            let faded =
+                (slowestSyncMilliseconds * 15 / 16) >> max(0, writesSince.milliseconds(since: measuredAt) / 5_000)
+            slowestSyncMilliseconds = max(now.milliseconds(since: writesSince), faded)
+            if slowestSyncMilliseconds > 0 { measuredAt = now }
         }
         if isChanging { changes -= 1 }
         (isChanging, isBusy, writesSince) = (false, false, nil)

@@ -200,7 +200,9 @@ final class ServerDriver {
     /// Storage is gone, and with it everything that could be promised: nothing in flight is answered.
     private func fail(_ error: StorageError) {
         let failure = ZooKeeperError(.storageFailure, path: error.file, message: error.description)
-        let advice = error.code == .full ? ". " + configuration.storageRules.adviceOnSpace : ""
+        let advice =
+            error.code == .full
+            ? ". Free some space before you start it again. " + configuration.storageRules.adviceOnSpace : ""
         note(.error, "storage failed, the server shuts down: \(error)\(advice)", .failed)
         isStopping = true
         stopAccepting()

@@ -114,8 +114,7 @@ enum Starter {
         let confined = LoopConfined(driver, on: loop)
         do throws(SystemError) {
             let worker = try StorageWorker(
-                StoragePerformer(data.store, for: replica), directory: configuration.dataDirectory + "/version-2",
-                gate: gate
+                StoragePerformer(data.store, for: replica), room: configuration.snapshotRoom, gate: gate
             ) { report in
                 loop.submit { confined.withValue { $0.report(report) } }
             }

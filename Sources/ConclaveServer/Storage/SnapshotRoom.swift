@@ -9,9 +9,13 @@ import ConclaveSystem
 struct SnapshotRoom: Sendable {
     /// Where snapshots lie.
     let directory: String
+    /// Where logs lie, if the server purges them.
+    var purgedLogs: String?
 
-    /// The room that the log keeps. A small snapshot leaves less, because only snapshots let a purge free a full disk.
-    static func logBytes(besideSnapshotOf bytes: Int64) -> Int64 { min(16 << 20, max(1 << 20, bytes)) }
+    /// The room that a snapshot leaves to logs and epochs.
+    private static let logBytes: Int64 = 16 << 20
+    /// A snapshot that lets a purge remove long logs leaves only this much, because nothing else can free the disk.
+    private static let leastLogBytes: Int64 = 1 << 20
     /// A snapshot is written and read back while a log begins; a few more are for others.
     static let descriptorCount = 8
 
@@ -28,11 +32,22 @@ struct SnapshotRoom: Sendable {
             return "\(error)"
         }
         do throws(DiskError) {
-            let needed = bytes + Self.logBytes(besideSnapshotOf: bytes)
+            let needed = bytes + (purgeableBytes > bytes + Self.leastLogBytes ? Self.leastLogBytes : Self.logBytes)
             if try FileDisk().hasRoom(for: needed, in: directory) { return nil }
             return "\(directory) has no room for \(needed >> 20) MiB" + advice
         } catch {
             return "\(error)"
+        }
+    }
+
+    private var purgeableBytes: Int64 {
+        var disk = FileDisk()
+        // A log that cannot be opened counts as empty.
+        guard let purgedLogs, let names = try? disk.list(purgedLogs) else { return 0 }
+        return names.filter { FileName.logZxid($0) != nil }.reduce(0) { total, name in
+            guard let file = try? disk.open(PathText.join(purgedLogs, name)) else { return total }
+            defer { disk.close(file) }
+            return total + ((try? disk.size(of: file)) ?? 0)
         }
     }
 
@@ -42,5 +57,14 @@ struct SnapshotRoom: Sendable {
         let kept = [FileName.damaged, FileName.replaced].map { directory + "/" + $0 }
             .filter { (try? disk.exists($0)) == true }
         return kept.isEmpty ? "" : "; what was set aside can be moved to another disk: " + kept.joined(separator: ", ")
+    }
+}
+
+extension ServerConfiguration {
+    var snapshotRoom: SnapshotRoom {
+        let purges = purgesAfterSnapshots || purgeIntervalSeconds > 0
+        return SnapshotRoom(
+            directory: PathText.join(dataDirectory, FileName.versionDirectory),
+            purgedLogs: purges ? PathText.join(logDirectory, FileName.versionDirectory) : nil)
     }
 }

@@ -29,15 +29,13 @@ final class StorageWorker: Sendable {
     private let firstEnd = Mutex<Report?>(nil)
 
     /// Starts the threads.
-    ///
-    /// - Parameter directory: where snapshots lie.
     init(
-        _ performer: StoragePerformer<FileDisk>, directory: String, gate: FaultGate,
+        _ performer: StoragePerformer<FileDisk>, room: SnapshotRoom, gate: FaultGate,
         report: @escaping @Sendable (Report) -> Void
     ) throws(SystemError) {
         self.gate = gate
         self.report = report
-        room = SnapshotRoom(directory: directory)
+        self.room = room
         try start("conclave-jobs", Handover(performer.forBackgroundJobs(on: performer.store.disk)), backgroundJobs)
         try start("conclave-disk", Handover(performer), log)
     }

@@ -97,7 +97,7 @@ package struct HistoryRecord: Equatable, Sendable {
 }
 
 /// How far a member knows its history to be committed: the file `conclave.committed`. It is overwritten about once a second
-/// and synced only when it is made, so it may lag; then it proves less.
+/// without a sync, so after a power failure it may lag or be empty; then it proves less.
 ///
 /// ```
 /// "CNCLCOMM" | int version, 1 | long zxid | int Adler-32 of the bytes before
@@ -112,13 +112,17 @@ enum CommittedMark {
         return Zxid(rawValue: zxid)
     }
 
-    static func write<D: Disk>(_ zxid: Zxid, in folder: String, _ volume: inout Volume<D>) throws(StorageError) {
+    /// - Returns: whether the file is new, so that its folder needs a sync.
+    @discardableResult
+    static func write<D: Disk>(_ zxid: Zxid, in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> Bool
+    {
         let path = PathText.join(folder, FileName.committed)
         let bytes = sealed(magic: magic) { $0.writeInt64(zxid.rawValue) }
-        guard try volume.exists(path) else { return try volume.publish(bytes, as: FileName.committed, in: folder) }
-        let file = try volume.openForWriting(path)
+        let isNew = try !volume.exists(path)
+        let file = try isNew ? volume.create(path) : volume.openForWriting(path)
         defer { volume.close(file) }
         try volume.write(file, bytes.span, at: 0)
+        return isNew
     }
 }
 

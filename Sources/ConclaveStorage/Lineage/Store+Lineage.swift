@@ -125,6 +125,7 @@ extension Store {
     /// See ``CommittedMark``. A mark that cannot be written only lags.
     package mutating func noteCommitted(_ zxid: Zxid) throws(StorageError) {
         try begin(in: nil)
-        try? CommittedMark.write(zxid, in: directory.logs, &volume)
+        let isNew = try? CommittedMark.write(zxid, in: directory.logs, &volume)
+        if isNew == true { log.synchronizeWithNextBatch(directory.logs) }
     }
 }

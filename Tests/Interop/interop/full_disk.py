@@ -104,4 +104,19 @@ def check_full():
     return f"{count} writes"
 
 
-CHECKS = [("files-full", "a disk fills up: snapshots wait, the log goes on, nothing acknowledged is lost", check_full)]
+def check_small_volume():
+    server = Ours()
+    disk = SmallDisk(server.data, 24)
+    plain = server.command
+    server.command = lambda configuration: disk.run(plain(configuration))
+    server.start()
+    session = open_session(server.port)
+    session.ask(CREATE, create_("/value", b""))
+    for number in range(1_000):
+        expect_equal(session.ask(SET_DATA, set_data_("/value", b"x" * 100_000))[0], 0, f"write {number}")
+        time.sleep(0.005)
+    server.stop()
+
+
+CHECKS = [("files-small-volume", "100 MB of writes to one node fit on a volume of 24 MiB", check_small_volume),
+          ("files-full", "a disk fills up: snapshots wait, the log goes on, nothing acknowledged is lost", check_full)]

@@ -216,6 +216,7 @@ struct Member: Sendable {
         guard let greeting = elector.greeting, !storage.isStopping else { return }
         lineage.greeted(with: greeting)
         change(&lineage)
+        for voter in membership.otherVoters { lineage.learnAncestors(from: elector.greeting(of: voter)) }
         elector.greeting = lineage.greeting
         if let record = lineage.takeUnsaved() { storage.add(.saveHistory(record)) }
     }
@@ -287,6 +288,12 @@ struct Member: Sendable {
         log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
         if data.lineage.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.doubtMilliseconds))
+        }
+        if data.needsHistory {
+            elector.awaitHistory()
+            let text =
+                "has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
+            actions.log(.warning, text + data.lastResort)
         }
         healing = Healing(lastResort: data.lastResort)
         become(data.soundness)

@@ -2,10 +2,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
+import TestLanes
 import Testing
 
 /// Three servers shrink to one, which takes writes. Then the other two return on their old disks.
-struct SuccessionTests {
+@Suite(.aside) struct SuccessionTests {
     private var ring: ReplicaRing
 
     init() throws {
@@ -53,6 +54,31 @@ struct SuccessionTests {
         try decide(.giveUp, on: 3)
         #expect(ring.allServe(1...6))
         #expect(ring.disk(3).contents(of: SimulatedDisk.folder + FileName.replaced + "/1/log.100000001") != nil)
+    }
+
+    @Test(
+        "Members that have given up their copies neither begin a history nor follow a successor that lists only itself")
+    mutating func noSecondEnsemble() throws {
+        try ring.crash(1, voters: [1])
+        for id: ServerID in [2, 3] { try decide(.giveUp, on: id) }
+        for id: ServerID in [2, 3] { try ring.crash(id) }
+        meet([2, 3])
+        #expect(ring.serving == [1])
+        meet(ring.ids)
+        #expect(ring.serving == [1])
+        try ring.crash(1, voters: ring.ids)
+        meet(ring.ids)
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("Any server of the new history stops the stale members")
+    mutating func inherited() throws {
+        try decide(.giveUp, on: 2)
+        meet([1, 2])
+        ring.cut(1)
+        meet([2, 3])
+        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: ring.disk(3))
+        #expect(try decisions.history()?.successor != nil)
     }
 
     @Test("The operator can return to the replaced history by accepting the loss of the successor's writes")

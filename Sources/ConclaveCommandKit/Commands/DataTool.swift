@@ -39,7 +39,7 @@ package enum DataTool: ToolCommand {
         let (data, logs) = try directories(arguments, context)
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs, disk: FileDisk())
         var decisions = PendingDecisions(dataDirectory: data, logDirectory: logs, disk: FileDisk())
-        var rows = [["data directory", data.visible()]] + (try DataSummary.rows(&files, try decisions.history()))
+        var rows = [["data directory", data.visible()]] + DataSummary.rows(&files, try decisions.history())
         if let decision = Decision(rawValue: arguments.action) {
             if !arguments.has(whileRunning) { try refuseRunningServer(in: data) }
             guard !Set(try decisions.all() + [decision]).isSuperset(of: [.giveUp, .continueAlone]) else {
@@ -69,13 +69,33 @@ package enum DataTool: ToolCommand {
         guard try disk.exists(path) else {
             throw ToolFailure("\(path.visible()): there is no such data directory or configuration file")
         }
-        guard try !disk.exists(path + "/.") else { return (path, arguments.text(logDirectory) ?? path) }
+        guard try !disk.exists(path + "/.") else {
+            try checkDataDirectory(path)
+            return (path, arguments.text(logDirectory) ?? path)
+        }
         let source = ConfigurationSource(
             file: path, environment: context.environment, hostName: HostFacts.current.hostName)
         // Warnings about the configuration are the server's business.
         var warnings: [String] = []
         let configuration = try source.load(warnings: &warnings).configuration
         return (configuration.dataDirectory, arguments.text(logDirectory) ?? configuration.logDirectory)
+    }
+
+    /// The server would never find a decision in any other folder, such as its `dataLogDir`.
+    private static func checkDataDirectory(_ path: String) throws {
+        var disk = FileDisk()
+        guard try !disk.exists(PathText.join(path, FileName.serverID)) else { return }
+        let folder = PathText.join(path, FileName.versionDirectory)
+        let names = try disk.exists(folder) ? disk.list(folder) : []
+        guard
+            names.contains(where: {
+                FileName.snapshot($0) != nil || [FileName.history, FileName.currentEpoch].contains($0)
+            })
+        else {
+            throw ToolFailure(
+                "\(path.visible()) is not a server's dataDir: it has no myid and no snapshot; name the configuration file"
+            )
+        }
     }
 
     /// A decision that is recorded beside a running server could take effect at an unplanned restart, months later.

@@ -60,6 +60,24 @@ extension ElectionMachine {
         begin(looking.own, now: now)
     }
 
+    /// Whether a message comes from a server that continues alone, while this server's list lets the other voters decide
+    /// without it. Following that leader would give both sides one history, which each could then continue by itself.
+    mutating func refusesLoneLeader(_ notification: ElectionNotification, from server: ServerID) -> Bool {
+        guard case .looking = phase, notification.greeting?.ancestors.isEmpty == false,
+            configuration.isVoter(options.myID), isQuorum({ $0 != server }),
+            // A list that cannot be read is reported where it would be adopted.
+            let list = try? EnsembleConfiguration(text: String(decoding: notification.configuration, as: UTF8.self)),
+            list.voters == [server]
+        else { return false }
+        if !exchange(&hearsay.hasToldOfOtherList, with: true) {
+            let text =
+                "does not follow server \(server), which lists itself as the only voter, because the other voters in this "
+                + "server's list could form a second ensemble. Give all servers the same list, and restart server \(server)"
+            actions.append(.log(ServerEvent(.error, text, .cannotHeal)))
+        }
+        return true
+    }
+
     /// Whether another voter is part of every quorum, and so has everything that was acknowledged.
     private var hasWitness: Bool {
         guard isVoter(options.myID) else { return false }
@@ -81,7 +99,7 @@ extension ElectionMachine {
     mutating func mayElect(_ proposal: Vote) -> Bool {
         if hearsay.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
-        if !isComing, !exchange(&hearsay.hasToldOfWaiting, with: true) {
+        if !isComing, hearsay.furthest != .empty, !exchange(&hearsay.hasToldOfWaiting, with: true) {
             let text = "waits for the server that has a history up to \(hearsay.furthest.zxid)"
             actions.append(.log(ServerEvent(.warning, text)))
         }

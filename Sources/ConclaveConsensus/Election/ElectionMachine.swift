@@ -171,7 +171,7 @@ package struct ElectionMachine: Sendable {
         }
         let isOutdated = learnsConfiguration(from: notification, sentBy: server, now: now)
         weigh(notification, from: server, now: now)
-        if isOutdated { return }
+        if isOutdated || refusesLoneLeader(notification, from: server) { return }
         guard configuration.isVoter(server) else { return receivedFromNonVoter(notification, server, now: now) }
         switch phase {
         case .idle: break

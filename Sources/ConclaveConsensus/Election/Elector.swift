@@ -59,6 +59,9 @@ package struct Elector: Sendable {
     /// See ``ElectionMachine/beginsWithAllVoters``.
     package mutating func beginOnlyWithAllVoters() { machine.beginsWithAllVoters = true }
 
+    /// Keeps this server from electing a candidate that has no history.
+    package mutating func awaitHistory() { machine.hearsay.needsHistory = true }
+
     /// What this server says of its history.
     package var greeting: HistoryGreeting? {
         get { machine.greetings.own }

@@ -11,7 +11,10 @@ struct Hearsay: Sendable {
     var isAwaited = false
     /// No candidate with less than the furthest history will do.
     var isStrict = false
+    /// No candidate without a history will do, even if none has been heard of.
+    var needsHistory = false
     var hasToldOfWaiting = false
+    var hasToldOfOtherList = false
     private var notLeading: [ServerID] = []
     /// Voters that have said how far they are.
     private var shown: [ServerID] = []
@@ -42,7 +45,9 @@ struct Hearsay: Sendable {
     func hasShownEnd(_ server: ServerID) -> Bool { shown.contains(server) }
 
     /// Whether a candidate will do: none without a history if one was heard of.
-    func allows(_ vote: Vote) -> Bool { isStrict ? vote.end >= furthest : furthest == .empty || vote.end > .empty }
+    func allows(_ vote: Vote) -> Bool {
+        isStrict ? vote.end >= furthest : furthest == .empty && !needsHistory || vote.end > .empty
+    }
 }
 
 extension Vote {

@@ -79,6 +79,12 @@ struct Lineage: Sendable {
     /// Takes over whom the election has met.
     mutating func greeted(with greeting: HistoryGreeting) { record.met = greeting.met }
 
+    /// Every server of a history remembers its ancestors, so that they outlast the server that began it.
+    mutating func learnAncestors(from other: HistoryGreeting?) {
+        guard let other, let id = other.id, id == claim.settledID, record.ancestors.isEmpty else { return }
+        record.ancestors = other.ancestors
+    }
+
     /// - Parameter epoch: in which this server is the only voter; `nil` if there are others.
     mutating func votes(aloneIn epoch: Int64?) {
         (record.company, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
@@ -129,7 +135,7 @@ struct Lineage: Sendable {
         let giveUp = "stop this server, run this and start it: \(stored.command(.giveUp))"
         let advice =
             if isSuperseded {
-                "History \(other) has replaced \(own), so this copy is stale. To join \(other), \(giveUp)"
+                "History \(other) has replaced \(own), so this copy is stale. To join \(other), give all servers the same list, \(giveUp)"
             } else if record.ancestors.contains(other) {
                 "History \(own) has replaced \(other). Run 'conclave data give-up' on each server that still has \(other)"
             } else {

@@ -7,7 +7,7 @@ import ConclaveCore
 /// <dataDir>/version-2/snapshot.<zxid>[.gz|.snappy]
 /// <dataDir>/version-2/acceptedEpoch, currentEpoch
 /// <dataDir>/version-2/conclave.member, conclave.healing, conclave.damaged/
-/// <dataDir>/version-2/conclave.history, conclave.replaced/
+/// <dataDir>/version-2/conclave.history, conclave.given-up, conclave.replaced/
 /// <dataDir>/conclave.accept-loss, conclave.continue-alone, conclave.give-up     see ``Decision``
 /// <dataLogDir>/initialize            an empty start is allowed
 /// <dataLogDir>/version-2/log.<zxid>
@@ -39,6 +39,8 @@ package enum FileName {
     package static let replaced = "conclave.replaced"
     /// The copy of a log that is being mended.
     package static let mending = "conclave.mending"
+    /// It is there from when a member gives up its copy until a start finds that it has a history again.
+    static let givenUp = "conclave.given-up"
     package static let acceptLoss = Decision.acceptLoss.fileName
     /// Files with this ending are being written; a crash leaves them behind.
     package static let temporarySuffix = ".tmp"

@@ -34,6 +34,10 @@ extension Store {
                 try Decision.acceptLoss.remove(from: directory, &volume)
             }
             if isFounder || acceptsLoss, data.soundness == .empty { data.soundness = .whole }
+            if case let mark = directory.snapshotPath(FileName.givenUp), try volume.exists(mark) {
+                data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && lastZxid <= .zero
+                if !data.needsHistory { try volume.remove(mark) }
+            }
             data.lineage = try StoredLineage(in: directory, seed: options.seed, &volume)
             data.lastResort = data.lineage.command(.acceptLoss)
             return data

@@ -77,6 +77,12 @@ package struct LiveDataReader<D: Disk> {
         try StoredFile.readSnapshot(path(of: name), name: name, disk: volume.disk, into: &target).digest
     }
 
+    /// Reads a snapshot, and throws if it is corrupt.
+    package func verify(_ name: SnapshotName) throws(StorageError) {
+        var nothing = NoTarget()
+        _ = try read(name, into: &nothing)
+    }
+
     package func path(of name: SnapshotName) -> String { directory.snapshotPath(name.name) }
 
     /// Goes behind the newest transaction at or before a zxid, and returns it.

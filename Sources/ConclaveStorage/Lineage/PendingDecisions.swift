@@ -47,6 +47,7 @@ package struct PendingDecisions<D: Disk> {
         var warnings: [String] = []
         if try Decision.giveUp.isPending(in: directory, &volume) {
             warnings.append("this server has given up its data; the files are now in \(try setFilesAside())")
+            if hasOtherVoters { try volume.publish([], as: FileName.givenUp, in: directory.snapshots) }
             try cancel(.giveUp)
         }
         if try Decision.continueAlone.isPending(in: directory, &volume) {

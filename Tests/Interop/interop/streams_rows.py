@@ -74,6 +74,10 @@ def silent(name, arguments, reason, **more):
 
 # What prepares a cell, and what looks at it afterwards.
 
+def empty_member(cell):
+    pathlib.Path(cell.folder, "myid").write_text("1")
+
+
 ITEMS = [f"item-{number:02}" for number in range(20)]
 PUT = "queue put {new} " + " ".join(ITEMS)
 PUBLISH = "commands publish {new} {text:ORDER}"

@@ -12,6 +12,7 @@ from .streams_rows import (
     PUT,
     backup_copies,
     change,
+    empty_member,
     endless,
     has_child,
     has_items,
@@ -60,6 +61,8 @@ TOOL = [
     prints("backup", "{site}/backup --verify", varies=True),
     prints("backup", "{site}/backup --status", varies=True),
     serving("backup", "{data} {folder}/backup --follow", "following", backup_copies, varies=True),
+    *(prints(f"data {action}", "{folder}", varies=True, before=(empty_member,))
+      for action in ("show", "continue-alone", "give-up", "accept-loss", "cancel")),
     prints("restore", "{site}/backup {folder}/data --ids none --read-only", varies=True),
     prints("mirror", "{new}-mirror {new} --from {hosts} --once", before=(CREATE,), varies=True),
     prints("mirror", "/mirror --status", shows="ZXID", varies=True),

@@ -376,7 +376,8 @@ package struct ServerMachine: Sendable {
             }
         default: break
         }
-        if !connections.defers(request, body, limitsPings: role == .standalone) { read(request, body) }
+        let isUrgentPing = request.operation == .ping && role == .standalone
+        if !connections.defers(request, body, isUrgentPing: isUrgentPing) { read(request, body) }
     }
 
     /// Answers what needs no transaction, when no write of its connection is before it.

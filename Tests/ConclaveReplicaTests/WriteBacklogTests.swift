@@ -111,11 +111,13 @@ struct WriteBacklogTests {
         var options = ServerOptions()
         (options.backPressure.outstandingLimit, options.backPressure.outstandingBytes) = (1, 16 * 20_000)
         var server = MachineHarness(options)
-        let client = try server.connect().id
+        let client = try server.connect(timeout: 10_000).id
         for request in long(1...2) { server.send(request, on: client) }
         let sent = server.machine.connections.statistics.sent
         server.send(.ping, on: client, xid: ReservedXid.ping)
-        server.advance(milliseconds: 250)
+        server.advance(milliseconds: 999)
+        #expect(server.machine.connections.statistics.sent == sent)
+        server.advance(milliseconds: 1)
         #expect(server.machine.connections.statistics.sent == sent + 1 && !server.paused.contains(client))
         for request in closes ? [.closeSession] : long(3...3) { server.send(request, on: client) }
         #expect(server.paused.contains(client))

@@ -70,6 +70,16 @@ struct ClientConnection: Sendable {
         return credentials.isAdmitted && delay != .untilTurn && hasRoomForReplies && !pings.hasSeenClose
     }
 
+    /// A standalone server answers pings in order, as Apache's does, but lets none wait longer than this for a slow disk.
+    var longestPingWaitMilliseconds: Int64 { Int64(sessionTimeoutMilliseconds) / 10 }
+
+    func pingDeadline(now: Instant) -> Instant { now.advanced(byMilliseconds: longestPingWaitMilliseconds) }
+
+    mutating func takeLatePings(now: Instant, nextDeadline: inout Instant) -> [Request] {
+        guard !isClosing, order.hasDeferred else { return [] }
+        return order.takePings(afterMilliseconds: longestPingWaitMilliseconds, now: now, nextDeadline: &nextDeadline)
+    }
+
     mutating func nextHeldPing() -> RequestHeader? { pings.next(in: decoder) }
 
     var session: SessionID? {

@@ -262,9 +262,9 @@ struct ConnectionTable: Sendable {
 
     /// Queues a read if the connection has writes in flight.
     @inline(__always)
-    mutating func defers(_ request: Request, _ body: ByteReader, limitsPings: Bool = false) -> Bool {
+    mutating func defers(_ request: Request, _ body: ByteReader, isUrgentPing: Bool = false) -> Bool {
         guard slots[request.slot].order.outstanding > 0 else { return false }
-        if limitsPings, request.operation == .ping { pingsDue = min(pingsDue, ReplyOrder.pingDeadline(now: now)) }
+        if isUrgentPing { pingsDue = min(pingsDue, slots[request.slot].pingDeadline(now: now)) }
         statistics.unanswered &+= 1
         slots[request.slot].order.append(.read(request, body: Array(body.bytes[body.offset..<body.end])))
         return true
@@ -272,8 +272,11 @@ struct ConnectionTable: Sendable {
 
     mutating func takeLatePings() -> [Request] {
         guard now >= pingsDue else { return [] }
-        let pings = slots.indices.flatMap { slots[$0].isClosing ? [] : slots[$0].order.takePings() }
-        (pingsDue, statistics.unanswered) = (.distantFuture, statistics.unanswered - pings.count)
+        var next = Instant.distantFuture
+        let pings = slots.indices.flatMap { [now] in slots[$0].takeLatePings(now: now, nextDeadline: &next) }
+        // The pause keeps many waiting clients from causing a search each.
+        pingsDue = max(next, now.advanced(byMilliseconds: 50))
+        statistics.unanswered -= pings.count
         return pings
     }
 

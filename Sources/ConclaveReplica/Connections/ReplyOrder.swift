@@ -8,9 +8,6 @@ struct ReplyOrder: Sendable {
         case failure(Request, ZooKeeperError.Code, SizeRefusal?)
     }
 
-    /// A standalone server answers pings in order, as Apache's does, but lets none wait longer than this for a slow disk.
-    static func pingDeadline(now: Instant) -> Instant { now.advanced(byMilliseconds: 250) }
-
     /// Writes and syncs, which are only counted.
     private var began = 0
     private var answered = 0
@@ -26,15 +23,21 @@ struct ReplyOrder: Sendable {
 
     mutating func append(_ request: Deferred) { deferred.append((began, request)) }
 
-    /// Removes the pings that wait, and keeps the order of the other requests.
-    mutating func takePings() -> [Request] {
+    /// Removes the pings that have waited for so long, and keeps the order of the other requests.
+    ///
+    /// - Parameter nextDeadline: is lowered to the moment at which one of the remaining pings is late.
+    mutating func takePings(afterMilliseconds limit: Int64, now: Instant, nextDeadline: inout Instant) -> [Request] {
         var pings: [Request] = []
         for entry in exchange(&deferred, with: RingBuffer()) {
             if case .read(let request, _) = entry.request, request.operation == .ping, request.xid == ReservedXid.ping {
-                pings.append(request)
-            } else {
-                deferred.append(entry)
+                let deadline = request.received.advanced(byMilliseconds: limit)
+                guard now < deadline else {
+                    pings.append(request)
+                    continue
+                }
+                nextDeadline = min(nextDeadline, deadline)
             }
+            deferred.append(entry)
         }
         return pings
     }

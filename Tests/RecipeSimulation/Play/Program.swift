@@ -97,7 +97,8 @@ final class Program: @unchecked Sendable {
         pauses = []
     }
 
-    var isFinished: Bool { isFinishing && journal.lastLook != nil && isAtRest }
+    /// A client that is closing its session has stopped following, so it has to look again with its next one.
+    var isFinished: Bool { isFinishing && !isReleased && journal.lastLook != nil && isAtRest }
 
     /// Nothing is left to do but to follow, and nothing is left to be told.
     private var isAtRest: Bool { tasks == 0 && process.isIdle && awaitsNoServer }

@@ -166,6 +166,10 @@ struct WireWitness: Sendable {
         guard let asked = asked.popFirst(), asked.xid == header.xid else {
             return world.fail("answers come in the order of questions", "answer \(header.xid) of session \(session)")
         }
+        // The events of the session's own close may arrive in the same bytes as a grant, which does not rest on them.
+        if asked.request.operation == .closeSession, header.error == .ok, seen == header.zxid {
+            seen = Zxid(rawValue: seen.rawValue - 1)
+        }
         // A server gives these refusals by itself, without a transaction.
         if header.error == .invalidACL || header.error == .throttled { return }
         // That the session is over says nothing about the tree.

@@ -16,9 +16,9 @@ struct PlantedTable {
     /// The runs that find the rarest bugs, which are tried first to save minutes. If a change makes such a run miss its
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
-        "skipsTruncation": 52, "takesFailedSyncForDone": 156, "handsOnGaps": 74, "overstaysLease": 247,
-        "votesWithEmptyDisk": 48, "revivesSessions": 42,
-        "removesByName": 58, "closesBeforeRepairs": 132, "countsRefusals": 58,
+        "skipsTruncation": 38, "takesFailedSyncForDone": 268, "electsTheStale": 46, "overstaysLease": 247,
+        "votesWithEmptyDisk": 48, "revivesSessions": 42, "removesByName": 58, "closesBeforeRepairs": 132,
+        "countsRefusals": 58, "handsOnGaps": 182,
     ]
 
     let arguments: SimulateArguments

@@ -104,6 +104,10 @@ package struct ReplicaServer: SimulatedServer {
         if setup.variesTimeouts { cluster.timing = .drawn(seed: world.random.next()) }
         if let milliseconds = setup.containerMilliseconds { cluster.containerMilliseconds = milliseconds }
         if setup.planted == .worksWithoutBudget { cluster.turnNanoseconds = nil }
+        if setup.planted == .handsOnGaps {
+            // Old logs must stay, and a long lease gives a returning server the time to join an epoch at its start.
+            (cluster.snapshotEvery, cluster.commitLogCount, cluster.leaseMilliseconds) = (100_000, 2, 200)
+        }
         cluster.refusesWrites = setup.refusesWrites
         setup.adjust?(&cluster)
         self.cluster = cluster

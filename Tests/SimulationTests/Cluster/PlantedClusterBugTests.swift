@@ -20,8 +20,8 @@ import Testing
 
     @Test("a client that is told a longer timeout than its session has believes in the session after its end")
     func longerTimeout() {
-        let sweep = ClusterSweep(.clocks, servers: .init(planted: .tellsLongerTimeout), clients: .init())
-        let rules = sweep.run(28...66, stopsAtFailure: true).failures.map(\.violation?.rule)
+        let sweep = ClusterSweep(.expiries, servers: .init(planted: .tellsLongerTimeout), clients: .init())
+        let rules = sweep.run(1...40, stopsAtFailure: true).failures.map(\.violation?.rule)
         #expect(rules == ["no session ends while its client may believe in it"])
     }
 }

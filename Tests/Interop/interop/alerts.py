@@ -102,7 +102,7 @@ class Prometheus:
 
 def check_firing():
     main, flapping = watched("ccc", settings=TOLERANT), watched("cc", settings=TOLERANT)
-    damaged, full = scenes.damaged_ensemble(), standalone({"snapCount": 100})
+    damaged, full = scenes.damaged_ensemble(), standalone({"snapCount": 100, "autopurge.purgeInterval": 0})
     crowded = standalone({"maxCnxns": 500, "nio.sessionlessCnxnTimeout": 600_000})
     guarded = standalone(scenes.guarded(certificate_days=3, crl_seconds=3600))
     scenes.with_stallable_disks(crowded, *main.servers.values())

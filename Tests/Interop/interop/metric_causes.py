@@ -103,7 +103,8 @@ def process(reader):
 
 
 def files(reader):
-    server = standalone({"snapCount": 100})
+    # A server that purges would write its snapshot on the nearly full disk, in order to free its logs.
+    server = standalone({"snapCount": 100, "autopurge.purgeInterval": 0})
     disk = scenes.on_small_disk(server)
     server.settings["dataLogDir"] = os.path.join(server.data, "logs")
     client = session(server.start())

@@ -193,7 +193,7 @@ package struct Elector: Sendable {
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
         case .pulse(let server):
             machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
-            // Meeting a server now keeps the write of that fact out of the next failover.
+            // The elector records now that it has met this server, so that the next failover does not wait for that disk write.
             machine.greetings.own?.meet(server)
             actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)

@@ -274,7 +274,7 @@ struct ConnectionTable: Sendable {
         guard now >= pingsDue else { return [] }
         var next = Instant.distantFuture
         let pings = slots.indices.flatMap { [now] in slots[$0].takeLatePings(now: now, nextDeadline: &next) }
-        // The pause keeps many waiting clients from causing a search each.
+        // The next scan waits at least 50 ms, so that one scan serves many waiting clients.
         pingsDue = max(next, now.advanced(byMilliseconds: 50))
         statistics.unanswered -= pings.count
         return pings

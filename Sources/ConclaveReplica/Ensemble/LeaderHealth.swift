@@ -79,7 +79,7 @@ struct LeaderHealth: Sendable {
 /// It goes by the time for which the thread was ready but not running. Late heartbeats would also blame a leader that
 /// has much work, and the next leader would have the same work.
 struct ProcessorShare: Sendable {
-    /// With less processor time than this leaves, a leader can send heartbeats and hardly anything else.
+    /// A leader that waits for a processor for this share of the time can send heartbeats and hardly anything else.
     private static let starvedWaitPercent: Int64 = 95
 
     /// A moving average over the last few samples.

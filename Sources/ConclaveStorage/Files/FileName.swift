@@ -39,7 +39,7 @@ package enum FileName {
     package static let replaced = "conclave.replaced"
     /// The copy of a log that is being mended.
     package static let mending = "conclave.mending"
-    /// It is there from when a member gives up its copy until a start finds that it has a history again.
+    /// This marker file is written when a member gives up its copy, and stays until a start finds that the member has a history again.
     static let givenUp = "conclave.given-up"
     package static let acceptLoss = Decision.acceptLoss.fileName
     /// Files with this ending are being written; a crash leaves them behind.

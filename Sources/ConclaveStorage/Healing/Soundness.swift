@@ -23,7 +23,7 @@ package struct MemberData: Sendable {
     package var recovered = Recovered()
     package var epochs = StoredEpochs(accepted: 0, current: 0)
     package var soundness = Soundness.whole
-    /// The operator has given up this copy for that of another server, so this server must not begin a new history.
+    /// The operator has given up this copy in favour of another server's copy, so this server must not begin a new history.
     package var needsHistory = false
     package var lineage = StoredLineage()
     /// The command with which a person lets the server go on without what is lost.

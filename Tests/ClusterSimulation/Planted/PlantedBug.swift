@@ -89,7 +89,7 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     // Found by runs in which all disks are slow (`simulate --profile slow-disks`).
     /// A leader steps down when a sync takes a fixed time, however slow the other disks are.
     case ignoresOtherDisks
-    /// Followers store an epoch only after their leader has, and each file waits for the sync of the one before.
+    /// Followers store an epoch only after their leader has stored it, and a server syncs its files one at a time.
     case syncsInSeries
 
     package var needsSlowDisks: Bool { self == .ignoresOtherDisks || self == .syncsInSeries }

@@ -29,67 +29,84 @@ let package = Package(
     ],
     targets: [
         // The pure ring: no clock, lock, task, file or socket.
-        .target(name: "ConclaveCore", swiftSettings: pure),
-        .target(name: "ConclaveWire", dependencies: ["ConclaveCore"], swiftSettings: pure),
-        .target(name: "ConclaveArguments", dependencies: ["ConclaveCore"], swiftSettings: pure),
-        .target(name: "RecipeLayouts", dependencies: ["ConclaveCore"], swiftSettings: pure),
-        .target(name: "ConclaveIdentity", dependencies: ["ConclaveCore"], swiftSettings: pure),
+        .target(name: "ConclaveCore", path: "Sources/Base/ConclaveCore", swiftSettings: pure),
+        .target(
+            name: "ConclaveWire", dependencies: ["ConclaveCore"], path: "Sources/Base/ConclaveWire", swiftSettings: pure
+        ),
+        .target(
+            name: "ConclaveArguments", dependencies: ["ConclaveCore"], path: "Sources/Tool/ConclaveArguments",
+            swiftSettings: pure),
+        .target(
+            name: "RecipeLayouts", dependencies: ["ConclaveCore"], path: "Sources/Base/RecipeLayouts",
+            swiftSettings: pure),
+        .target(
+            name: "ConclaveIdentity", dependencies: ["ConclaveCore"], path: "Sources/Base/ConclaveIdentity",
+            swiftSettings: pure),
         .target(
             name: "ConclaveTree", dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire"],
+            path: "Sources/Server/ConclaveTree",
             exclude: ["README.md"], swiftSettings: pure),
         .target(
-            name: "ConclaveStorage", dependencies: ["ConclaveCore", "ConclaveWire"], exclude: ["README.md"],
+            name: "ConclaveStorage", dependencies: ["ConclaveCore", "ConclaveWire"],
+            path: "Sources/Server/ConclaveStorage", exclude: ["README.md"],
             swiftSettings: pure),
         .target(
             name: "ConclaveSession", dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire"],
+            path: "Sources/Client/ConclaveSession",
             swiftSettings: pure),
         .target(
-            name: "ConclaveConsensus", dependencies: ["ConclaveCore", "ConclaveWire"], exclude: ["README.md"],
+            name: "ConclaveConsensus", dependencies: ["ConclaveCore", "ConclaveWire"],
+            path: "Sources/Server/ConclaveConsensus", exclude: ["README.md"],
             swiftSettings: pure),
         .target(
             name: "ConclaveReplica",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
                 "ConclaveIdentity",
-            ],
+            ], path: "Sources/Server/ConclaveReplica",
             swiftSettings: pure),
         .target(
             name: "ConclaveBackup",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "RecipeLayouts",
-            ],
+            ], path: "Sources/Server/ConclaveBackup",
             swiftSettings: pure),
 
         // The I/O ring: threads, sockets, files, clocks.
-        .target(name: "CConclavePlatform"),
-        .target(name: "ConclaveSystem", dependencies: ["ConclaveCore", "CConclavePlatform"], swiftSettings: strict),
-        .target(name: "CConclaveSecurity"),
+        .target(name: "CConclavePlatform", path: "Sources/Platform/CConclavePlatform"),
+        .target(
+            name: "ConclaveSystem", dependencies: ["ConclaveCore", "CConclavePlatform"],
+            path: "Sources/Platform/ConclaveSystem", swiftSettings: strict),
+        .target(name: "CConclaveSecurity", path: "Sources/Platform/CConclaveSecurity"),
         .target(
             name: "ConclaveKerberos",
             dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "CConclaveSecurity"],
+            path: "Sources/Platform/ConclaveKerberos",
             swiftSettings: strict),
         .target(
             name: "ConclaveTLS",
             dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "CConclaveSecurity"],
+            path: "Sources/Platform/ConclaveTLS",
             swiftSettings: strict),
         .target(
             name: "ConclaveTransport",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "ConclaveTLS"], swiftSettings: strict),
+            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "ConclaveTLS"],
+            path: "Sources/Platform/ConclaveTransport", swiftSettings: strict),
         .target(
             name: "ConclaveClient",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveTransport",
                 "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
-            ],
+            ], path: "Sources/Client/ConclaveClient",
             swiftSettings: strict),
-        .target(name: "CConclaveConsole", exclude: ["Page"]),
+        .target(name: "CConclaveConsole", path: "Sources/Server/CConclaveConsole", exclude: ["Page"]),
         .target(
             name: "ConclaveAdmin",
             dependencies: [
                 "CConclaveConsole", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus",
                 "ConclaveReplica", "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity",
                 "ConclaveTLS", "RecipeLayouts",
-            ],
+            ], path: "Sources/Server/ConclaveAdmin",
             swiftSettings: strict),
         .target(
             name: "ConclaveServer",
@@ -97,7 +114,7 @@ let package = Package(
                 "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
                 "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
                 "ConclaveKerberos",
-            ],
+            ], path: "Sources/Server/ConclaveServer",
             swiftSettings: strict),
 
         // The public API and the tool.
@@ -109,6 +126,7 @@ let package = Package(
         .target(
             name: "RecipesTesting",
             dependencies: ["ConclaveCore", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "ConclaveServer"],
+            path: "Sources/Client/RecipesTesting",
             swiftSettings: strict),
         .target(
             name: "ConclaveCommandKit",
@@ -116,10 +134,10 @@ let package = Package(
                 "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts",
                 "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
-            ],
+            ], path: "Sources/Tool/ConclaveCommandKit",
             swiftSettings: strict),
         .executableTarget(
-            name: "conclave", dependencies: ["ConclaveCommandKit"], path: "Sources/ConclaveCommand",
+            name: "conclave", dependencies: ["ConclaveCommandKit"], path: "Sources/Tool/ConclaveCommand",
             swiftSettings: strict),
 
         // Benchmarks.
@@ -161,64 +179,73 @@ let package = Package(
 
         // Tests, and what they share.
         .target(
-            name: "ConclaveSimulator", dependencies: ["ConclaveCore"], path: "Tests/ConclaveSimulator",
+            name: "ConclaveSimulator", dependencies: ["ConclaveCore"], path: "Tests/Simulation/ConclaveSimulator",
             exclude: ["README.md"],
             swiftSettings: pure),
         .target(
-            name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/WireFixtures",
+            name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/Support/WireFixtures",
             swiftSettings: strict),
-        .target(name: "TestLanes", path: "Tests/TestLanes", swiftSettings: strict),
+        .target(name: "TestLanes", path: "Tests/Support/TestLanes", swiftSettings: strict),
         .target(
             name: "TestFixtures",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "TestLanes",
-            ], path: "Tests/TestFixtures",
+            ], path: "Tests/Support/TestFixtures",
             swiftSettings: strict),
         .target(
             name: "TransportFixtures", dependencies: ["ConclaveTransport", "TestLanes"],
-            path: "Tests/TransportFixtures", swiftSettings: strict),
+            path: "Tests/Support/TransportFixtures", swiftSettings: strict),
         .target(
-            name: "ToolFixtures", dependencies: ["ConclaveCommandKit"], path: "Tests/ToolFixtures",
+            name: "ToolFixtures", dependencies: ["ConclaveCommandKit"], path: "Tests/Support/ToolFixtures",
             swiftSettings: strict),
-        .testTarget(name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], swiftSettings: strict),
+        .testTarget(
+            name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], path: "Tests/Base/ConclaveCoreTests",
+            swiftSettings: strict),
         .testTarget(
             name: "ConclaveWireTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures"],
+            path: "Tests/Base/ConclaveWireTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveTreeTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveTree"],
+            path: "Tests/Server/ConclaveTreeTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveStorageTests",
             dependencies: ["ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSimulator", "TestLanes"],
+            path: "Tests/Server/ConclaveStorageTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveSessionTests",
             dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire", "WireFixtures", "ConclaveSession"],
+            path: "Tests/Client/ConclaveSessionTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveConsensusTests",
             dependencies: ["ConclaveCore", "ConclaveWire", "ConclaveConsensus", "TestLanes"],
+            path: "Tests/Server/ConclaveConsensusTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveReplicaTests",
             dependencies: [
                 "ConclaveBackup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveIdentity", "ConclaveSimulator", "TestLanes",
-            ],
+            ], path: "Tests/Server/ConclaveReplicaTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveSystemTests", dependencies: ["ConclaveCore", "ConclaveSystem", "TestLanes"],
+            path: "Tests/Platform/ConclaveSystemTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveTransportTests",
             dependencies: ["TransportFixtures", "ConclaveCore", "ConclaveSystem", "ConclaveTransport", "TestLanes"],
+            path: "Tests/Platform/ConclaveTransportTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveClientTests",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
                 "ConclaveServer", "TestLanes", "TestFixtures",
-            ],
+            ], path: "Tests/Client/ConclaveClientTests",
             swiftSettings: strict),
         .testTarget(
             name: "ConclaveServerTests",
@@ -226,7 +253,7 @@ let package = Package(
                 "TestFixtures", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus",
                 "ConclaveReplica", "ConclaveSystem", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
                 "TestLanes", "ConclaveTree", "Recipes",
-            ],
+            ], path: "Tests/Server/ConclaveServerTests",
             swiftSettings: strict),
         .testTarget(
             name: "SecurityTests",
@@ -235,34 +262,34 @@ let package = Package(
                 "ConclaveIdentity", "ConclaveConsensus", "ConclaveReplica", "ConclaveSystem", "ConclaveTLS",
                 "ConclaveTransport", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "TestLanes",
                 "TestFixtures", "ConclaveKerberos", "ConclaveTree",
-            ],
+            ], path: "Tests/Platform/SecurityTests",
             swiftSettings: strict),
         .testTarget(
             name: "RecipesTests",
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveClient",
                 "ConclaveServer", "Recipes", "TestLanes", "TestFixtures",
-            ],
+            ], path: "Tests/Client/RecipesTests",
             swiftSettings: strict),
         .testTarget(
             name: "RecipesTestingTests",
             dependencies: [
                 "ConclaveCore", "ConclaveSystem", "ConclaveSession", "ConclaveClient", "Recipes", "RecipesTesting",
                 "ReleasedProgram", "TestLanes",
-            ],
+            ], path: "Tests/Client/RecipesTestingTests",
             exclude: ["Calls/README.md"], swiftSettings: strict),
         // A user's program: it sees what is public, and has the compiler's own settings.
         .target(
             name: "ReleasedProgram",
             dependencies: ["ConclaveCore", "ConclaveClient", "ConclaveServer", "Recipes", "RecipesTesting"],
-            path: "Tests/ReleasedProgram", packageAccess: false),
+            path: "Tests/Compatibility/ReleasedProgram", packageAccess: false),
         .testTarget(
             name: "ConclaveCommandTests",
             dependencies: [
                 "conclave", "ToolFixtures", "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore",
                 "ConclaveSystem", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "Recipes", "TestLanes",
                 "TestFixtures",
-            ],
+            ], path: "Tests/Tool/ConclaveCommandTests",
             swiftSettings: strict),
         .target(
             name: "ClusterSimulation",
@@ -270,7 +297,7 @@ let package = Package(
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator",
             ],
-            path: "Tests/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
+            path: "Tests/Simulation/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
             swiftSettings: pure),
         .target(
             name: "RecipeSimulation",
@@ -279,29 +306,31 @@ let package = Package(
                 "Recipes", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator",
                 "ClusterSimulation",
             ],
-            path: "Tests/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
+            path: "Tests/Simulation/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(
             name: "simulate",
             dependencies: ["ConclaveArguments", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation"],
-            path: "Tests/Simulate", swiftSettings: strict),
+            path: "Tests/Simulation/Simulate", swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
             dependencies: [
                 "simulate", "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation",
                 "RecipeSimulation", "TestLanes",
-            ],
+            ], path: "Tests/Simulation/SimulationTests",
             swiftSettings: strict),
         .testTarget(
             name: "BenchmarkTests",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire",
                 "WireFixtures", "ConclaveSystem", "ConclaveServer", "TestLanes",
-            ],
+            ], path: "Tests/Tool/BenchmarkTests",
             swiftSettings: strict),
         .executableTarget(
             name: "interop-holder", dependencies: ["Recipes"], path: "Tests/Interop/swift", swiftSettings: strict),
-        .executableTarget(name: "type-sizes", path: "Tests/TypeSizes", swiftSettings: strict),
-        .testTarget(name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], swiftSettings: strict),
+        .executableTarget(name: "type-sizes", path: "Tests/Rules/TypeSizes", swiftSettings: strict),
+        .testTarget(
+            name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], path: "Tests/Rules/TidyTests",
+            swiftSettings: strict),
     ]
 )
 

@@ -58,7 +58,7 @@ STAGES = [
         f".ci/linter ruff check --no-cache {TYPED_PYTHON} {TEST_PYTHON}",
         f".ci/linter mypy --strict --cache-dir .build/mypy --scripts-are-modules {TYPED_PYTHON}",
         f".ci/linter shellcheck {SHELL}",
-        "cd Sources/CConclaveConsole/Page; ../../../.ci/linter biome lint --error-on-warnings",
+        "cd Sources/Server/CConclaveConsole/Page; ../../../../.ci/linter biome lint --error-on-warnings",
         "python3 -B .ci/test_stage_runner.py",
     ]),
     Stage("pages", "quick", "the links, tables, questions, messages and figures of the documents", [
@@ -102,7 +102,7 @@ STAGES = [
         f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
     ], needs=["build", "release"], limit_minutes=45),
     Stage("integrations", "gate", "a service that uses swift-log, swift-service-lifecycle and other packages", [
-        nested_package_tests("Tests/Integrations"),
+        nested_package_tests("Tests/Compatibility/Integrations"),
     ], needs=["build"], limit_minutes=10),
 
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
@@ -122,7 +122,7 @@ STAGES = [
     Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
         # Under the sanitizer, Swift's backtracer hangs after a crash.
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
-         "swift test --package-path Tests/Scopes --scratch-path .build/scopes --sanitize=thread"),
+         "swift test --package-path Tests/Compatibility/Scopes --scratch-path .build/scopes --sanitize=thread"),
     ], limit_minutes=15),
     Stage("platforms", "deep", "type-checks for macOS, musl and arm64, and a build as a dependency", [".ci/platforms"]),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [

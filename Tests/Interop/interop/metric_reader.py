@@ -95,7 +95,7 @@ class MetricReader:
             raise Failure(f"{failure}: {'; '.join(problems())}") from None
 
     def expect_complete(self):
-        source = Path(ROOT, "Sources/ConclaveAdmin/Metrics/MetricTable.swift").read_text()
+        source = Path(ROOT, "Sources/Server/ConclaveAdmin/Metrics/MetricTable.swift").read_text()
         declared = set(re.findall(r'Metric\(\s*"(\w+)",\s*\.(?!text)', source))
         expect_equal((declared | set(self.helps)) - self.caused, CONSTANT, "metrics without a cause")
         expect_equal([name for name, text in self.helps.items() if not re.fullmatch(r"(\S+ ){3,}\S+\.", text)], [],

@@ -1,0 +1,171 @@
+import ConclaveCore
+import ConclaveSystem
+import Foundation
+import Recipes
+import RecipesTesting
+import TestLanes
+import Testing
+
+/// The examples of services on the pages "Server applications" and "Leader election", as they stand there.
+private struct ManualServices: Sendable {
+    struct Limits: Codable, ConfigurationValue {}
+
+    let servers: String
+    let billing: @Sendable () async throws -> Void
+
+    func runBilling(term: FencingToken) async throws { try await billing() }
+
+    func apply(_ limits: Limits) {}
+
+    func elected() async throws {
+        try await withEnsembleClient(connectingTo: servers, stopsOnSignal: true) { ensemble in
+            try await withThrowingTaskGroup { group in
+                group.addTask {
+                    let billing = MasterElection(
+                        ensemble, at: "/masters/billing", identity: "host-7")
+                    try await billing.run { term in
+                        try await runBilling(term: term.token)
+                        return .competeAgain
+                    }
+                }
+                group.addTask {
+                    let limits = SharedConfiguration<Limits>(
+                        ensemble, at: "/config/limits")
+                    for try await revision in limits.updates { apply(revision.value) }
+                }
+                // The first error cancels the other tasks and ends the service.
+                for try await _ in group {}
+            }
+        }
+    }
+
+    func singleton() async throws {
+        try await withEnsembleClient(connectingTo: servers) { ensemble in
+            let service = Singleton(
+                ensemble, at: "/singletons/billing", identity: "host-7")
+            try await service.run { term in try await runBilling(term: term.token) }
+        }
+    }
+}
+
+@Suite("The manual's example services", .live)
+struct ManualServiceTests {
+    private struct Failure: Error {}
+
+    private static func untilCancelled() async { _ = try? await OneShot<Void>().wait() }
+
+    @Test(
+        "The services that are run here are those of the manual",
+        arguments: [
+            ("ServerApplications", "runBilling", #filePath), ("LeaderElection", "Singleton(", #filePath),
+            ("ServerApplications", "runBilling", #filePath + "/../../../../Benchmarks/FirstService/FirstService.swift"),
+        ] as [(String, String, String)])
+    func sameText(name: String, mark: String, file: String) throws {
+        let page = URL(fileURLWithPath: #filePath + "/../../../../docs/\(name).md").standardized
+        let source = try String(contentsOf: URL(fileURLWithPath: file).standardized, encoding: .utf8).filter {
+            !$0.isWhitespace
+        }
+        let examples = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```swift\n").dropFirst()
+            .map { $0.components(separatedBy: "```")[0] }.filter { $0.contains(mark) }
+        #expect(examples.count == 1)
+        for example in examples { #expect(source.contains(example.filter { !$0.isWhitespace }), "\(example)") }
+    }
+
+    @Test("At a shutdown the next leader begins only after the last batch", arguments: ["masters", "singletons"])
+    func shutdown(folder: String) async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let (leads, isCancelled, mayEnd) = (OneShot<Void>(), OneShot<Void>(), OneShot<Void>())
+            let services = ManualServices(servers: servers.connectString) {
+                leads.fire(())
+                await Self.untilCancelled()
+                isCancelled.fire(())
+                await mayEnd.outcome()
+                throw CancellationError()
+            }
+            let service = Task { try await folder == "masters" ? services.elected() : services.singleton() }
+            await leads.outcome()
+            service.cancel()
+            await isCancelled.outcome()
+            let next = MasterElection(try await servers.connect(), at: "/\(folder)/billing")
+            await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/\(folder)/billing")) {
+                try await next.campaign(timeout: .milliseconds(300))
+            }
+            mayEnd.fire(())
+            await #expect(throws: CancellationError.self) { try await service.value }
+            try await next.whileLeader { _ in }
+        }
+    }
+
+    @Test("An error of the leader's work ends the service with that error")
+    func failure() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let services = ManualServices(servers: servers.connectString) { throw Failure() }
+            await #expect(throws: Failure.self) { try await services.elected() }
+            let candidates = try await MasterElection(try await servers.connect(), at: "/masters/billing").candidates()
+            #expect(candidates.isEmpty)
+        }
+    }
+
+    @Test("A singleton whose work throws is started again")
+    func restart() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let starts = Heard<Void>()
+            let services = ManualServices(servers: servers.connectString) {
+                starts.put(())
+                if starts.values.count == 1 { throw Failure() }
+                await Self.untilCancelled()
+            }
+            let service = Task { try await services.singleton() }
+            await starts.until { $0.count == 2 }
+            service.cancel()
+            try await service.value
+        }
+    }
+
+    @Test("A server that hangs does not hold up cancelled scopes")
+    func hungServer() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let ensemble = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(40)))
+            let inside = Heard<Void>()
+            @Sendable func work() async {
+                inside.put(())
+                await Self.untilCancelled()
+            }
+            try await withThrowingTaskGroup { group in
+                group.addTask { try await DistributedLock(ensemble, at: "/lock").withLock { _ in await work() } }
+                group.addTask { try await Group(ensemble, at: "/group").withMembership(as: "a") { _ in await work() } }
+                group.addTask { try await ProgressBoard(ensemble, at: "/board").withWorker("a") { _ in await work() } }
+                await inside.until { $0.count == 3 }
+                try await servers.inflict(.leaderPaused)
+                group.cancelAll()
+                try await group.waitForAll()
+            }
+            // They have not waited until the connection was given up.
+            #expect(ensemble.session.state == .connected)
+        }
+    }
+
+    @Test("A body that ignores its cancellation holds a shutdown up for one session timeout, and no longer")
+    func stubborn() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let ensemble = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(30)))
+            let (holds, mayEnd) = (OneShot<Void>(), OneShot<Void>())
+            let holder = Task {
+                try await DistributedLock(ensemble, at: "/lock").withLock { _ in
+                    holds.fire(())
+                    await mayEnd.outcome()
+                }
+            }
+            await holds.outcome()
+            let (session, timeout) = (ensemble.session, ensemble.session.sessionTimeout)
+            let running = Task { try await ensemble.run(until: {}) }
+            try await servers.clock.untilWaiting(longerThan: timeout / 4)
+            #expect(session.state == .connected)
+            try await servers.advance(by: timeout)
+            try await running.value
+            #expect(session.state == .closed)
+            mayEnd.fire(())
+            #expect(await #expect(throws: ZooKeeperError.self) { try await holder.value }?.code == .holdLost)
+        }
+    }
+}

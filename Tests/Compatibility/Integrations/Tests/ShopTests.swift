@@ -1,0 +1,82 @@
+import Configuration
+import Foundation
+import Recipes
+import RecipesTesting
+import Testing
+
+@testable import Worker
+
+@Suite("The manual's service and its configuration", .timeLimit(.minutes(2)))
+struct ShopTests {
+    @Test("The manual shows it as it is, and it has at most 30 lines")
+    func manual() throws {
+        let tests = URL(filePath: #filePath).deletingLastPathComponent()
+        let source = try String(contentsOf: tests.appending(path: "../Sources/Shop/main.swift"), encoding: .utf8)
+        let page = try String(
+            contentsOf: tests.appending(path: "../../../../docs/ServerApplications.md"), encoding: .utf8)
+        #expect(source.count { $0 == "\n" } <= 30)
+        #expect(page.contains(source[try #require(source.firstRange(of: "\n\n")).upperBound...]))
+    }
+
+    @Test("It leads, consumes with the newest settings, and hands over at a graceful shutdown")
+    func life() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let client = try await servers.connect()
+            let orders = DistributedQueue<Coded<[String: Int]>>(client, at: "/shop/orders")
+            let first = try WorkerProcess("Shop", arguments: [servers.connectString])
+            _ = try await first.line(with: "leads")
+            try await orders.put(Coded(["id": 0]))
+            _ = try await first.line(with: "ships 0 by post")
+            try await ConfigurationSet(client, at: "/shop/settings").update { try $0.set("carrier", to: "rail") }
+            var id = 0
+            repeat {
+                id += 1
+                try await orders.put(Coded(["id": id]))
+            } while try await !first.line(with: "ships \(id) by").hasSuffix("rail")
+
+            let second = try WorkerProcess("Shop", arguments: [servers.connectString])
+            #expect(await first.terminate().status == 0)
+            _ = try await second.line(with: "leads")
+            #expect(await second.terminate().status == 0)
+            try await client.sync()
+            #expect(try await orders.count() == 0)
+            #expect(try await MasterElection(client, at: "/shop/billing").leader() == nil)
+        }
+    }
+
+    @Test("The provider reads every type, and tells a watcher of changes of its key only")
+    func provider() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let set = ConfigurationSet(try await servers.connect(), at: "/settings")
+            try await set.update {
+                try $0.set("http.port", to: 80)
+                try $0.set("name", to: "shop")
+                try $0.set("debug", to: true)
+                try $0.set("hosts", to: ["a", "b"])
+                try $0.set("key", to: Data([0, 255]))
+            }
+            let provider = try await ConfigurationSetProvider(set)
+            let config = ConfigReader(provider: provider)
+            #expect(config.scoped(to: "http").int(forKey: "port") == 80 && config.double(forKey: "http.port") == 80)
+            #expect(config.string(forKey: "name") == "shop" && config.bool(forKey: "debug") == true)
+            #expect(config.stringArray(forKey: "hosts") == ["a", "b"] && config.bytes(forKey: "key") == [0, 255])
+            #expect(config.string(forKey: "missing") == nil)
+            #expect(throws: (any Error).self) { try config.requiredInt(forKey: "name") }
+
+            try await set.update { try $0.set("name", to: "store") }
+            #expect(try await config.fetchString(forKey: "name") == "store")
+            let seen = try await config.watchInt(forKey: "http.port") { ports in
+                let following = Task { try await provider.run() }
+                defer { following.cancel() }
+                try await config.watchString(forKey: "name") { _ = await $0.first { $0 == "store" } }
+                var next = ports.makeAsyncIterator()
+                let first = await next.next(isolation: #isolation)
+                try await set.update { try $0.set("debug", to: false) }
+                try await config.watchBool(forKey: "debug") { _ = await $0.first { $0 == false } }
+                async let _ = try await set.update { try $0.set("http.port", to: 8_080) }
+                return [first, await next.next(isolation: #isolation)]
+            }
+            #expect(seen == [80, 8_080])
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import Foundation
+import TestLanes
+import Testing
+
+@testable import type_sizes
+
+/// Keeps waits out of the tests that could neither be cancelled nor run out of time.
+@Suite("Waits in tests", .aside) struct WaitRuleTests {
+    /// The files of all test targets, except the one with these rules.
+    let files: [SourceTree.File]
+
+    init() throws {
+        files = try SourceTree.project.get().files.filter {
+            $0.path.contains(/^Tests\/\w+\/\w+Tests\//) && !$0.path.hasPrefix("Tests/Rules/TidyTests/")
+        }
+        try #require(files.count > 100)
+    }
+
+    @Test("Tests wait with `until`, `Heard`, `Mailbox` or `awaitCallback`, which cancellation ends")
+    func cancellable() throws {
+        let banned = try Regex(#"while .*Task\.yield|while \(try\? await|with(Checked|Unsafe)\w*Continuation"#)
+        for file in files {
+            let found = file.lines(matching: banned)
+            #expect(found.isEmpty, "\(found.joined(separator: "\n"))")
+        }
+    }
+
+    @Test("A file with asynchronous tests gives them a time limit")
+    func limited() {
+        for file in files {
+            let text = file.lines.joined(separator: "\n")
+            guard text.contains("@Test"), text.contains("await ") else { continue }
+            let hasLimit = text.contains(".live") || text.contains(".aside")
+            #expect(hasLimit, "\(file.path) needs the trait .live or .aside")
+        }
+    }
+}

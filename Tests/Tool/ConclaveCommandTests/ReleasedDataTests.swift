@@ -1,0 +1,108 @@
+import ConclaveClient
+import ConclaveCommandKit
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Foundation
+import TestLanes
+import Testing
+
+/// What the servers and the tool of each release have written, in `Vectors/releases`.
+@Suite("Data of earlier releases opens whole", .live)
+struct ReleasedDataTests {
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0"]
+
+    private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
+        let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
+            path: "../../Vectors/releases/" + name)
+        let folder = try TemporaryDirectory(prefix: "conclave")
+        defer { folder.remove() }
+        try FileManager.default.copyItem(atPath: stored.standardized.path(), toPath: folder.path + "/copy")
+        try await body(folder.path + "/copy")
+    }
+
+    private func expectEverything(at servers: String) async {
+        await #expect(throws: Never.self) {
+            try await withZooKeeperClient(connectedTo: servers) { client in
+                let names = try await client.children(of: "/").names.sorted()
+                #expect(names == ["last", "numbered", "plain", "read-only", "zookeeper"])
+                let plain = try await client.data(at: "/plain")
+                #expect(plain.bytes == Array("two".utf8) && plain.stat.version == 1)
+                #expect(try await client.data(at: "/last").bytes == Array("end".utf8))
+                for number in 0...5 {
+                    #expect(
+                        try await client.data(at: "/numbered/n-000000000\(number)").bytes == Array("\(number)".utf8))
+                }
+                await #expect(throws: ZooKeeperError(.noAuth, path: "/read-only")) {
+                    try await client.setData(at: "/read-only", to: [])
+                }
+                try await client.create("/numbered/written", [], mode: .ephemeral)
+            }
+        }
+    }
+
+    private func expectEverything(in directory: String) async throws {
+        let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory))
+        await expectEverything(at: server.connectString)
+        await server.stop()
+    }
+
+    @Test("A server that stood alone", arguments: releases)
+    func alone(release: String) async throws {
+        try await withCopy(of: release + "/alone") { directory in
+            for _ in 1...2 { try await expectEverything(in: directory) }
+        }
+    }
+
+    @Test("An ensemble, which sets nothing aside", arguments: releases)
+    func ensemble(release: String) async throws {
+        try await withCopy(of: release + "/ensemble") { directory in
+            for _ in 1...2 {
+                let quorum = try await LocalQuorum.start(dataDirectory: directory)
+                for id in quorum.servers { await expectEverything(at: try quorum.connectString(of: id)) }
+                await quorum.stop()
+            }
+            let paths = try FileManager.default.subpathsOfDirectory(atPath: directory)
+            #expect(!paths.contains { $0.contains("conclave.damaged") || $0.contains("conclave.replaced/1") })
+        }
+    }
+
+    @Test("A server that stood alone stays out of an ensemble that has begun without it", arguments: releases)
+    func late(release: String) async throws {
+        try await withCopy(of: release + "/alone") { alone in
+            let alerts = Mailbox<Void>()
+            let quorum = try await LocalQuorum.start(dataDirectory: alone + "-ensemble") { configuration in
+                configuration.onEvent = { if $0.kind == .cannotHeal { alerts.put(()) } }
+            }
+            try await quorum.kill(1)
+            let directory = alone + "-ensemble/1"
+            try FileManager.default.removeItem(atPath: directory + "/version-2")
+            try FileManager.default.copyItem(atPath: alone + "/version-2", toPath: directory + "/version-2")
+            try await quorum.restart(1)
+            try await alerts.next()
+            #expect(try !quorum.isServing(1))
+            await quorum.stop()
+            try await expectEverything(in: directory)
+        }
+    }
+
+    @Test("Once upgraded, a member refuses a list with only its own line")
+    func ownLineOnly() async throws {
+        try await withCopy(of: "cdefad8/ensemble") { directory in
+            try await LocalQuorum.start(dataDirectory: directory).stop()
+            let error = await #expect(throws: ZooKeeperError.self) {
+                try await LocalQuorum.start(servers: 1, dataDirectory: directory).stop()
+            }
+            #expect(error?.description.contains("lists no other voter") == true)
+        }
+    }
+
+    @Test("A backup")
+    func backup() async throws {
+        try await withCopy(of: "cdefad8/backup") { backup in
+            #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)
+            #expect(await ToolFixture().run("restore", backup, backup + "-restored").errors == "")
+            try await expectEverything(in: backup + "-restored")
+        }
+    }
+}

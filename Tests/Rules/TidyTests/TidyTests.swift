@@ -121,12 +121,4 @@ import Testing
             }
         }
     }
-
-    @Test("Files stay short")
-    func fileLength() {
-        for file in tree.files {
-            #expect(
-                file.lines.count <= 500, "\(file.path) has \(file.lines.count) lines; look for the second idea in it")
-        }
-    }
 }

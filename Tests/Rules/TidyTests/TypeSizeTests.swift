@@ -50,7 +50,7 @@ import Testing
             SizeTable.text(of: sizes, named: ["T", "Inner"]) == """
                 | Type | Stored properties | Methods | Lines | Files |
                 |---|---|---|---|---|
-                | `A.T` | 1 | 2 | 9 | 2 |
+                | `A.T` | 1 | 2 | 8 | 2 |
                 | `A.T.Inner` | 2 | 0 | 4 | 2 |
                 | `B.T` | 0 | 1 | 1 | 1 |
                 """)

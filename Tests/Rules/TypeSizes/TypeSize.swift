@@ -3,7 +3,7 @@ struct TypeSize {
     /// Of an instance. By name, so that the branches of an `#if` count once.
     var storedProperties: Set<String> = []
     var methods = 0
-    /// From each declaration or extension to its closing brace, with comments and empty lines.
+    /// The lines of code in the declaration and its extensions. Comments and empty lines do not count.
     var lines = 0
     var files: Set<String> = []
 
@@ -62,7 +62,7 @@ private struct Declarations {
             else { continue }
             let words = rest.prefix { !["{", ":", "<", "where"].contains(text($0)) }
             let inner = name + "." + words.flatMap { $0...ends[$0] }.map(text).joined()
-            let lines = tokens[ends[brace]].line - keyword.line + 1
+            let lines = Set(tokens[declaration[0]...ends[brace]].map(\.line)).count
             sizes[name]?.lines -= lines
             sizes[inner, default: TypeSize()].lines += lines
             sizes[inner]?.files.insert(path)

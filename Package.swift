@@ -1,4 +1,4 @@
-// swift-tools-version: 6.3
+// swift-tools-version: 6.2
 import PackageDescription
 
 // Only on request: Xcode passes `-suppress-warnings` to dependencies, which conflicts with it, and a warning of a newer compiler must
@@ -16,7 +16,7 @@ let pure: [SwiftSetting] = strict + [.strictMemorySafety()]
 
 let package = Package(
     name: "conclave",
-    platforms: [.macOS(.v26)],
+    platforms: [.macOS(.v15)],
     products: [
         .library(name: "Recipes", targets: ["Recipes"]),
         .library(name: "RecipesTesting", targets: ["RecipesTesting"]),
@@ -29,7 +29,9 @@ let package = Package(
     ],
     targets: [
         // The pure ring: no clock, lock, task, file or socket.
-        .target(name: "ConclaveCore", path: "Sources/Base/ConclaveCore", swiftSettings: pure),
+        .target(
+            name: "ConclaveCore", path: "Sources/Base/ConclaveCore",
+            swiftSettings: pure + [.enableExperimentalFeature("Lifetimes")]),
         .target(
             name: "ConclaveWire", dependencies: ["ConclaveCore"], path: "Sources/Base/ConclaveWire", swiftSettings: pure
         ),
@@ -73,9 +75,10 @@ let package = Package(
             swiftSettings: pure),
 
         // The I/O ring: threads, sockets, files, clocks.
+        .target(name: "ConclaveLibC", path: "Sources/Platform/ConclaveLibC", swiftSettings: strict),
         .target(name: "CConclavePlatform", path: "Sources/Platform/CConclavePlatform"),
         .target(
-            name: "ConclaveSystem", dependencies: ["ConclaveCore", "CConclavePlatform"],
+            name: "ConclaveSystem", dependencies: ["ConclaveLibC", "ConclaveCore", "CConclavePlatform"],
             path: "Sources/Platform/ConclaveSystem", swiftSettings: strict),
         .target(name: "CConclaveSecurity", path: "Sources/Platform/CConclaveSecurity"),
         .target(
@@ -131,7 +134,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin", "RecipeLayouts",
+                "ConclaveLibC", "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin",
+                "RecipeLayouts",
                 "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
             ], path: "Sources/Tool/ConclaveCommandKit",
@@ -157,7 +161,8 @@ let package = Package(
             path: "Benchmarks/RecipeLoad",
             swiftSettings: strict),
         .executableTarget(
-            name: "lock-holder", dependencies: ["Recipes"], path: "Benchmarks/LockHolder", swiftSettings: strict),
+            name: "lock-holder", dependencies: ["ConclaveLibC", "Recipes"], path: "Benchmarks/LockHolder",
+            swiftSettings: strict),
         .executableTarget(
             name: "first-service", dependencies: ["Recipes"], path: "Benchmarks/FirstService", swiftSettings: strict),
         .executableTarget(
@@ -170,7 +175,8 @@ let package = Package(
         .executableTarget(
             name: "MicroBenchmarks",
             dependencies: [
-                "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore", "ConclaveWire",
+                "ConclaveLibC", "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore",
+                "ConclaveWire",
                 "ConclaveTree", "ConclaveStorage", "ConclaveConsensus", "ConclaveReplica", "ConclaveSession",
                 "ConclaveClient", "Recipes",
             ],
@@ -185,11 +191,13 @@ let package = Package(
         .target(
             name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/Support/WireFixtures",
             swiftSettings: strict),
-        .target(name: "TestLanes", path: "Tests/Support/TestLanes", swiftSettings: strict),
+        .target(
+            name: "TestLanes", dependencies: ["ConclaveLibC"], path: "Tests/Support/TestLanes", swiftSettings: strict),
         .target(
             name: "TestFixtures",
             dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "TestLanes",
+                "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
+                "TestLanes",
             ], path: "Tests/Support/TestFixtures",
             swiftSettings: strict),
         .target(
@@ -250,7 +258,8 @@ let package = Package(
         .testTarget(
             name: "ConclaveServerTests",
             dependencies: [
-                "TestFixtures", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveConsensus",
+                "ConclaveLibC", "TestFixtures", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
+                "ConclaveConsensus",
                 "ConclaveReplica", "ConclaveSystem", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
                 "TestLanes", "ConclaveTree", "Recipes",
             ], path: "Tests/Server/ConclaveServerTests",

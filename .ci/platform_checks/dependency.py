@@ -6,11 +6,11 @@ from pathlib import Path
 from . import manifest
 from .sdk import run
 
-USER = """// swift-tools-version: 6.3
+USER = """// swift-tools-version: 6.2
 import PackageDescription
 
 let package = Package(
-    name: "user", platforms: [.macOS(.v26)], dependencies: [.package(name: "conclave", path: PATH)],
+    name: "user", platforms: [.macOS(.v15)], dependencies: [.package(name: "conclave", path: PATH)],
     targets: [.target(name: "User", dependencies: [.product(name: "Recipes", package: "conclave")])])
 """
 

@@ -1,12 +1,5 @@
+import ConclaveLibC
 import Recipes
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// `lock-holder SERVERS PATH SESSION_FILE`: the service that `Benchmarks/dead-holder` kills and restarts. It takes a lock, prints
 /// `held`, and keeps the lock for a minute.

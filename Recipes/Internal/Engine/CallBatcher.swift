@@ -112,8 +112,14 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
             return (batch, isAlone)
         }
         guard isAlone else { return batch }
-        // On this thread: to wake another one takes longer than to send. The caller cannot leave before the task is known.
-        let task = Task.immediate(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
+        // Waking another thread takes longer than sending, so the batch starts on this thread where Swift allows that.
+        // The caller cannot leave the batch before its task is stored.
+        let task =
+            if #available(macOS 26, *) {
+                Task.immediate(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
+            } else {
+                Task(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
+            }
         lanes.withLock { _ in batch.task = task }
         return batch
     }

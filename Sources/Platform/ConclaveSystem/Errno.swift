@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// The number that the C library leaves in `errno`, with the text of strerror(3).
 package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// An open file, socket or pipe of this process: the plain number, without ownership.
 ///
@@ -27,13 +20,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     /// read(2), once, repeated when interrupted.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> TransferResult {
         while true {
-            #if canImport(Glibc)
-            let count = Glibc.read(rawValue, buffer.baseAddress, buffer.count)
-            #elseif canImport(Musl)
-            let count = Musl.read(rawValue, buffer.baseAddress, buffer.count)
-            #else
-            let count = Darwin.read(rawValue, buffer.baseAddress, buffer.count)
-            #endif
+            let count = ConclaveLibC.read(rawValue, buffer.baseAddress, buffer.count)
             guard let result = TransferResult(count) else { continue }
             return result
         }
@@ -43,13 +30,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     /// ``Signals/ignoreBrokenPipe()``.
     package func write(_ bytes: UnsafeRawBufferPointer) -> TransferResult {
         while true {
-            #if canImport(Glibc)
-            let count = Glibc.write(rawValue, bytes.baseAddress, bytes.count)
-            #elseif canImport(Musl)
-            let count = Musl.write(rawValue, bytes.baseAddress, bytes.count)
-            #else
-            let count = Darwin.write(rawValue, bytes.baseAddress, bytes.count)
-            #endif
+            let count = ConclaveLibC.write(rawValue, bytes.baseAddress, bytes.count)
             guard let result = TransferResult(count) else { continue }
             return result
         }
@@ -163,13 +144,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
 private func systemClose(_ number: Int32) -> Int32 { close(number) }
 
 private func systemPipe(_ ends: UnsafeMutablePointer<Int32>) -> Int32 {
-    #if canImport(Glibc)
-    Glibc.pipe(ends)
-    #elseif canImport(Musl)
-    Musl.pipe(ends)
-    #else
-    Darwin.pipe(ends)
-    #endif
+    ConclaveLibC.pipe(ends)
 }
 
 /// What one read or write came to. Not an error type, because on a non-blocking descriptor "not now" is the normal

@@ -1,13 +1,6 @@
 import CConclavePlatform
+import ConclaveLibC
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// A thread of the operating system: pthread_create(3), joined once by whoever asks first.
 package final class ThreadHandle: Sendable {

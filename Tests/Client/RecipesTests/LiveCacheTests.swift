@@ -76,7 +76,8 @@ struct LiveCacheTests {
             let client = try await live.connect()
             var cache: SubtreeCache? = SubtreeCache(client, at: live.path)
             try await cache?.ready(timeout: .seconds(60))
-            weak let dropped = cache
+            weak var dropped: SubtreeCache?
+            dropped = cache
             cache = nil
             #expect(dropped == nil)
         }

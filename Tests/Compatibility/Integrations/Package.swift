@@ -1,4 +1,4 @@
-// swift-tools-version: 6.3
+// swift-tools-version: 6.2
 import PackageDescription
 
 let warnings: [SwiftSetting] =
@@ -14,7 +14,7 @@ let strict = language + warnings
 // A package of its own, so that the one above needs no other.
 let package = Package(
     name: "integrations",
-    platforms: [.macOS(.v26)],
+    platforms: [.macOS(.v15)],
     dependencies: [
         .package(name: "conclave", path: "../../.."),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),

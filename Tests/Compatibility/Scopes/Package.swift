@@ -1,10 +1,10 @@
-// swift-tools-version: 6.3
+// swift-tools-version: 6.2
 import PackageDescription
 
 // A user's package: Swift 6 mode with the compiler's own settings. Small, so that it can be built with the thread sanitizer.
 let package = Package(
     name: "scopes",
-    platforms: [.macOS(.v26)],
+    platforms: [.macOS(.v15)],
     dependencies: [.package(name: "conclave", path: "../../..")],
     targets: [
         .target(

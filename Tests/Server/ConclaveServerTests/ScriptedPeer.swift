@@ -1,17 +1,10 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveLibC
 import ConclaveSystem
 import ConclaveWire
 
 @testable import ConclaveServer
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// Server 2 of an ensemble of two: it says what the test wants it to, and server 1 is the real one.
 ///

@@ -1,14 +1,7 @@
 import ConclaveCore
+import ConclaveLibC
 import ConclaveSystem
 import ConclaveWire
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// A client that sends what it is told, right or wrong, and blocks until something comes.
 package final class RawClient {

@@ -1,11 +1,6 @@
+import ConclaveLibC
 import Foundation
 package import Testing
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#endif
 
 /// Runs tests that compute for seconds on threads of their own, with what others leave of the processors.
 ///

@@ -30,13 +30,11 @@ package struct ByteWriter: Sendable {
     /// The memory of a number, or of a tuple of numbers without padding. Cost: one look at the buffer's room.
     @inlinable
     package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words) {
-        bytes.append(addingCapacity: MemoryLayout<Words>.size) { room in
-            // SAFETY: The room has exactly the size of the words, which fill it.
-            unsafe room.withUnsafeMutableBufferPointer { buffer, count in
-                // SAFETY: The words fit, and the store needs no alignment.
-                unsafe UnsafeMutableRawBufferPointer(buffer).storeBytes(of: words, as: Words.self)
-                count = buffer.count
-            }
+        // SAFETY: The buffer has exactly the size of the words, which fill it.
+        unsafe bytes.append(atMost: MemoryLayout<Words>.size) { buffer in
+            // SAFETY: The words fit, and the store needs no alignment.
+            unsafe buffer.storeBytes(of: words, as: Words.self)
+            return MemoryLayout<Words>.size
         }
     }
 
@@ -44,18 +42,16 @@ package struct ByteWriter: Sendable {
     @inlinable
     package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words, then tail: Span<UInt8>) {
         let size = MemoryLayout<Words>.size
-        bytes.append(addingCapacity: size + tail.count) { room in
-            // SAFETY: The room has exactly the size of words and tail, which fill it. No pointer leaves its closure.
-            unsafe room.withUnsafeMutableBufferPointer { buffer, count in
-                // SAFETY: The words fit, and the store needs no alignment.
-                unsafe UnsafeMutableRawBufferPointer(buffer).storeBytes(of: words, as: Words.self)
-                // SAFETY: The pointer does not leave the closure.
-                unsafe tail.withUnsafeBufferPointer {
-                    // SAFETY: What follows the words is as long as the tail.
-                    _ = unsafe buffer.extracting(size...).initialize(fromContentsOf: $0)
-                }
-                count = buffer.count
+        // SAFETY: The buffer has exactly the size of the words and the tail, which fill it.
+        unsafe bytes.append(atMost: size + tail.count) { buffer in
+            // SAFETY: The words fit, and the store needs no alignment.
+            unsafe buffer.storeBytes(of: words, as: Words.self)
+            // SAFETY: The pointer does not leave the closure.
+            unsafe tail.withUnsafeBufferPointer {
+                // SAFETY: The part of the buffer that follows the words is as long as the tail.
+                _ = unsafe buffer.assumingMemoryBound(to: UInt8.self).extracting(size...).initialize(fromContentsOf: $0)
             }
+            return size + tail.count
         }
     }
 

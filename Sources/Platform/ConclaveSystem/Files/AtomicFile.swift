@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// A file of the user's that other programs read at any time, also after a crash: they find the old content or the new.
 package enum AtomicFile {

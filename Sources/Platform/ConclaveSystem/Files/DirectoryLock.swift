@@ -1,12 +1,5 @@
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// Keeps a second server away from a data directory: flock(2) on a file in it, which the system lets go when the
 /// process ends, however it ends.

@@ -1,12 +1,5 @@
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 extension FileDisk {
     /// Lets only its owner into a folder: chmod(2).

@@ -1,12 +1,5 @@
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// Whose files are, and who can write them.
 extension FileDisk {

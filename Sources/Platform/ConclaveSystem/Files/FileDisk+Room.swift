@@ -1,13 +1,6 @@
 import CConclavePlatform
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// How much more a folder can hold.
 extension FileDisk {

@@ -1,13 +1,6 @@
 import ConclaveCore
+import ConclaveLibC
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// The disk of this machine behind storage's seam.
 ///
@@ -110,23 +103,21 @@ package struct FileDisk: Disk, Sendable {
     ) throws(DiskError) -> Int {
         guard count > 0 else { return 0 }
         let before = buffer.count
-        try buffer.append(addingCapacity: count) { space throws(DiskError) in
-            try space.withUnsafeMutableBufferPointer { space, done throws(DiskError) in
-                // There is room for at least one byte, so there is an address.
-                while done < count {
-                    let result = pread(
-                        file.descriptor.rawValue, space.baseAddress! + done, count - done, off_t(offset) + off_t(done))
-                    if result > 0 {
-                        done += result
-                    } else if result == 0 {
-                        return
-                    } else if errno != EINTR {
-                        let error = Self.error("pread", file.path)
-                        done = 0
-                        throw error
-                    }
+        try buffer.append(atMost: count) { space throws(DiskError) in
+            var done = 0
+            while done < count {
+                // The buffer has room for at least one byte, so it has an address.
+                let result = pread(
+                    file.descriptor.rawValue, space.baseAddress! + done, count - done, off_t(offset) + off_t(done))
+                if result > 0 {
+                    done += result
+                } else if result == 0 {
+                    break
+                } else if errno != EINTR {
+                    throw Self.error("pread", file.path)
                 }
             }
+            return done
         }
         return buffer.count - before
     }

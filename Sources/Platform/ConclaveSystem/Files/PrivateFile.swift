@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// Small files that are their owner's affair: keys, passwords, the audit log. Every call blocks and follows links.
 package enum PrivateFile {

@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// A fresh folder that nobody else uses: mkdtemp(3).
 package struct TemporaryDirectory: Sendable {

@@ -1,12 +1,7 @@
 #if os(Linux)
 import CConclavePlatform
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#endif
+import ConclaveLibC
 
 /// Linux: epoll(7), level triggered, with a timerfd(2) for deadlines.
 ///

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// Ends a thread's wait from another thread: eventfd(2) on Linux, a pipe elsewhere.
 package struct EventWakeup: Sendable {

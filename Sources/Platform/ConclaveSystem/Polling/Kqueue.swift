@@ -1,6 +1,6 @@
 #if canImport(Darwin)
 import ConclaveCore
-import Darwin
+import ConclaveLibC
 
 /// Darwin: kqueue(2), level triggered, with one filter for each direction.
 ///

@@ -1,12 +1,5 @@
+import ConclaveLibC
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// How a process ended.
 package enum ExitStatus: Equatable, Sendable {

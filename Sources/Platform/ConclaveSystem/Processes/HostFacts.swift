@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// What machine and user this process runs on and as: uname(3), getenv(3), getcwd(3), sysconf(3).
 package struct HostFacts: Sendable {

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// What this process was given when it was started.
 package enum ProcessEnvironment {

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// What the system says of this process, for admin words. A number is `nil` where the platform gives none.
 package struct ProcessStatistics: Equatable, Sendable {

@@ -1,13 +1,6 @@
 import CConclavePlatform
+import ConclaveLibC
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// A signal that a program may want to hear.
 package struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -136,13 +129,7 @@ package enum Signals {
     /// kill(2): sends a signal to a process. `false` if there is none, or it is somebody else's.
     @discardableResult
     package static func send(_ signal: Signal, to processID: Int32) -> Bool {
-        #if canImport(Glibc)
-        Glibc.kill(processID, signal.rawValue) == 0
-        #elseif canImport(Musl)
-        Musl.kill(processID, signal.rawValue) == 0
-        #else
-        Darwin.kill(processID, signal.rawValue) == 0
-        #endif
+        ConclaveLibC.kill(processID, signal.rawValue) == 0
     }
 
     private static func isIgnored(_ signal: Signal) -> Bool {

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// posix_spawnp(3): a new process. It ignores the signals that this one was made to ignore when it was started; all
 /// others have their default action and none is blocked.

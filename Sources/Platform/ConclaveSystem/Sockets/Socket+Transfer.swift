@@ -1,10 +1,5 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveCore
+import ConclaveLibC
 
 extension Socket {
     /// recv(2), once, repeated when interrupted.
@@ -19,12 +14,9 @@ extension Socket {
     /// recv(2) of up to `count` bytes behind the end of an array.
     package func receive(atMost count: Int, appendingTo bytes: inout [UInt8]) -> TransferResult {
         var result = TransferResult.wouldBlock
-        bytes.append(addingCapacity: count) { space in
-            space.withUnsafeMutableBufferPointer { space, received in
-                result = receive(
-                    into: UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(space)[..<count]))
-                if case .bytes(let count) = result { received = count }
-            }
+        bytes.append(atMost: count) { space in
+            result = receive(into: space)
+            return if case .bytes(let received) = result { received } else { 0 }
         }
         return result
     }
@@ -34,11 +26,9 @@ extension Socket {
     package func send(_ bytes: UnsafeRawBufferPointer) -> TransferResult {
         while true {
             #if canImport(Darwin)
-            let count = Darwin.send(descriptor.rawValue, bytes.baseAddress, bytes.count, 0)
-            #elseif canImport(Glibc)
-            let count = Glibc.send(descriptor.rawValue, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
+            let count = ConclaveLibC.send(descriptor.rawValue, bytes.baseAddress, bytes.count, 0)
             #else
-            let count = Musl.send(descriptor.rawValue, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
+            let count = ConclaveLibC.send(descriptor.rawValue, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
             #endif
             guard let result = TransferResult(count) else { continue }
             return result

@@ -1,12 +1,5 @@
 import CConclavePlatform
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// A stream socket: non-blocking, closed on exec, never raising SIGPIPE. The plain number, without ownership.
 package struct Socket: Hashable, Sendable {
@@ -138,7 +131,7 @@ package struct Socket: Hashable, Sendable {
         let number = descriptor.rawValue
         while true {
             #if canImport(Darwin)
-            let (accepted, address) = SocketAddress.filled { Darwin.accept(number, $0, $1) }
+            let (accepted, address) = SocketAddress.filled { ConclaveLibC.accept(number, $0, $1) }
             #else
             let (accepted, address) = SocketAddress.filled { conclave_accept(number, $0, $1) }
             #endif

@@ -1,10 +1,4 @@
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// An IPv4 or IPv6 address with a port: sockaddr_in and sockaddr_in6 as a value.
 ///

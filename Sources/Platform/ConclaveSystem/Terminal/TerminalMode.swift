@@ -1,13 +1,6 @@
 import CConclavePlatform
+import ConclaveLibC
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// A terminal's modes: tcsetattr(3).
 package enum TerminalMode {

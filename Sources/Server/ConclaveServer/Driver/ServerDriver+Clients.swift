@@ -118,7 +118,7 @@ final class ClientLink: ConnectionDelegate {
     var login: KerberosConversation?
     private var hasSpoken = false
     // Weak: a connection may tell its end after the server has gone.
-    private weak let driver: ServerDriver?
+    private weak var driver: ServerDriver?
     // Set directly after the link is made, before anything can call it.
     var connection: Connection!
 

@@ -26,7 +26,7 @@ final class PeerLink: ConnectionDelegate {
     var user: String?
     /// What was sent since somebody last looked whether it has left.
     var unnoticedBytes = 0
-    private weak let network: PeerNetwork?
+    private weak var network: PeerNetwork?
     // Set directly after the link is made, before anything can call it.
     var connection: Connection!
 

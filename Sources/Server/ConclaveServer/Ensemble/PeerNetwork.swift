@@ -27,7 +27,7 @@ final class PeerNetwork {
     private static let linkLimit = 2_000
 
     let loop: EventLoop
-    weak let delegate: (any PeerNetworkDelegate)?
+    private(set) weak var delegate: (any PeerNetworkDelegate)?
     let connectTimeoutMilliseconds: Int64
     /// Whether the system probes connections that are idle.
     private let keepsAlive: Bool

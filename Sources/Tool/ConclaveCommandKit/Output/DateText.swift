@@ -1,12 +1,5 @@
 import ConclaveCore
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
+import ConclaveLibC
 
 /// Times of day in the time zone of the machine (`TZ`).
 package enum DateText {

@@ -1,13 +1,6 @@
+import ConclaveLibC
 import ConclaveSystem
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// Starts the guards of this process, and kills what a dead guard leaves behind.
 ///

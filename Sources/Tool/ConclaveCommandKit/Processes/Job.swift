@@ -1,13 +1,6 @@
+import ConclaveLibC
 import ConclaveSystem
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// A command that this process runs for the user, with everything that it starts: over when the last of its programs
 /// has ended.

@@ -1,15 +1,8 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveLibC
 import ConclaveSystem
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// The process between this tool and a command that it runs. It knows when the last program of the job has ended, and
 /// ends them all when the tool dies, however it dies (`kill -9`, out of memory). Then it closes the tool's session, if

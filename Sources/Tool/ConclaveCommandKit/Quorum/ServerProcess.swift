@@ -1,14 +1,7 @@
 import ConclaveArguments
+import ConclaveLibC
 import ConclaveSystem
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// One server of `conclave quorum` as a process, in a group of its own so that a key pressed at the terminal does not reach it.
 ///

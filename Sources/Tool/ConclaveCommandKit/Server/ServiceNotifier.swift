@@ -1,12 +1,5 @@
+import ConclaveLibC
 import ConclaveSystem
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// Tells systemd the state of a service with `Type=notify`.
 ///

@@ -1,12 +1,5 @@
+import ConclaveLibC
 import ConclaveSystem
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// The lines of earlier shells: `~/.conclave_history`, one line each, readable by its owner only.
 ///

@@ -1,14 +1,7 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveLibC
 import ConclaveSystem
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// The shell at a terminal: one loop takes keys, events and finished commands in turn and owns the screen.
 package struct InteractiveShell {

@@ -1,13 +1,6 @@
 import ConclaveArguments
+import ConclaveLibC
 import ConclaveSystem
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#elseif canImport(Darwin)
-import Darwin
-#endif
 
 /// The tool as a process: its command line, environment, signals and exit status.
 package enum ToolProcess {

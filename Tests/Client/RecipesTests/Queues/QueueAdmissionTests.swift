@@ -109,7 +109,8 @@ struct QueueAdmissionTests {
     func forgetting() {
         let table = QueueProducer.Table()
         let used = table.producer(at: "/used")
-        weak let idle = table.producer(at: "/idle")
+        weak var idle: QueueProducer?
+        idle = table.producer(at: "/idle")
         for number in 2..<RecipeLimits.producers.value { _ = table.producer(at: "/\(number)") }
         #expect(idle != nil)
         _ = table.producer(at: "/one-more")

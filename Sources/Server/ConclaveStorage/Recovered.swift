@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Takes everything and keeps nothing: for checking files.
+/// A recovery target that discards everything. It is used to verify files.
 struct NoTarget: RecoveryTarget {
     func beginSnapshot() {}
     func session(_ session: SessionID, timeoutMilliseconds: Int32) {}
@@ -14,21 +14,21 @@ struct NoTarget: RecoveryTarget {
 package struct Recovered: Sendable {
     /// The newest transaction of the history; -1 when the directory is empty and may not be started as a new database.
     package var lastZxid = Zxid(rawValue: -1)
-    /// The time of that transaction, if the snapshot ends with it and a log still holds it.
+    /// The time of the transaction `lastZxid`, if the snapshot ends with it and a log still holds it.
     package var snapshotTime: WallTime?
-    /// The name of the snapshot it began with; `nil` when there is none.
+    /// The name of the snapshot that was loaded, or `nil` if there is none.
     package var snapshot: String?
-    /// What the snapshot contains; -1 when there is none.
+    /// The last zxid that the snapshot contains, or -1 if there is no snapshot.
     package var snapshotZxid = Zxid(rawValue: -1)
-    /// How many transactions were replayed on it.
+    /// The number of transactions that were replayed on top of the snapshot.
     package var replayed = 0
     /// The directory was empty, and a new database was begun.
     package var isNew = false
-    /// What was cut off the last log: a write that a crash interrupted.
+    /// The interrupted write that was truncated from the last log, if any.
     package var torn: TornTail?
-    /// What an operator should know, sentences.
+    /// Warnings to log for the operator.
     package var warnings: [String] = []
 
-    /// Nothing is there: such a server takes no part in elections.
+    /// Whether the server has no database at all. Such a server takes no part in elections.
     package var isBlank: Bool { lastZxid.rawValue == -1 }
 }

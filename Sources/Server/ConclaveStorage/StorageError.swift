@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// Storage cannot do what it was asked to do, or must not.
+/// A storage operation has failed or was refused.
 ///
-/// Final for the store that threw it: what is on disk is no longer known to be what the server believes. The
-/// message is for the operator: it says what was expected, what was found and, where there is a way out, which.
+/// The store that threw the error is unusable afterwards, because the state of the disk is no longer known. The message
+/// tells the operator what was expected, what was found and, if possible, how to recover.
 package struct StorageError: Error, Equatable, Sendable {
     package enum Code: Equatable, Sendable {
         /// The disk refused an operation.
@@ -14,11 +14,11 @@ package struct StorageError: Error, Equatable, Sendable {
         case corrupt
         /// The history has a hole: the next transaction present does not follow the last one.
         case gap
-        /// Something that storage once had is gone: a log, a snapshot, the end of the history.
+        /// A log, a snapshot or the end of the history has disappeared.
         case missing
         /// Logs without a snapshot to start from.
         case noSnapshot
-        /// Files lie where they must not lie.
+        /// Files are in the wrong place, or do not match the configuration.
         case layout
         /// The epoch files contradict each other or the history.
         case epochs
@@ -26,18 +26,18 @@ package struct StorageError: Error, Equatable, Sendable {
         case unsupported
         /// The caller broke the rules, for instance appended transactions out of order.
         case misuse
-        /// The store failed before and does nothing any more.
+        /// The store refuses all calls because of an earlier error.
         case stopped
     }
 
     package let code: Code
     /// The path of the file concerned.
     package let file: String?
-    /// Where in the file, in bytes.
+    /// The byte offset of the problem in the file.
     package let offset: Int64?
     /// What was expected and what was found.
     package let finding: String
-    /// The way out for a server that no others can heal.
+    /// How the operator can recover if no other server can restore the data.
     private let advice: String?
 
     package var message: String { finding + (advice.map { ". " + $0 } ?? "") }

@@ -1,11 +1,11 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a server has promised in elections.
+/// The two epochs that an ensemble member stores durably.
 package struct StoredEpochs: Equatable, Sendable {
-    /// The highest epoch it promised to follow.
+    /// The highest epoch that the server has accepted from a prospective leader.
     package var accepted: Int64
-    /// The epoch whose history it has adopted.
+    /// The epoch of the last leader whose history the server has adopted.
     package var current: Int64
 
     package init(accepted: Int64, current: Int64) {
@@ -14,11 +14,11 @@ package struct StoredEpochs: Equatable, Sendable {
     }
 }
 
-/// The epoch files: one decimal number each, replaced as a whole.
+/// Reads and writes the epoch files. Each holds one decimal number and is replaced atomically.
 extension Store {
-    /// Reads both, and makes what is missing from the newest transaction's epoch.
+    /// Reads both epoch files. A missing file is created from the epoch of the newest transaction.
     ///
-    /// - Throws: `.epochs` if they contradict the history or each other.
+    /// - Throws: `.epochs` if the files contradict the log or each other.
     mutating func readEpochs() throws(StorageError) -> StoredEpochs {
         let logged = Int64(max(lastZxid, .zero).epoch)
         let current = try currentEpoch(logged)
@@ -37,7 +37,7 @@ extension Store {
         return StoredEpochs(accepted: accepted, current: current)
     }
 
-    /// Promises to follow no leader of an earlier epoch. Certain to survive when this returns.
+    /// Durably records that the server will follow no leader of an earlier epoch.
     package mutating func setAcceptedEpoch(_ epoch: Int64) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
@@ -46,12 +46,13 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Adopts the history of an epoch, all of which must have been synced before. Certain to survive when this returns.
+    /// Durably records that the server has adopted the history of `epoch`. That history must already be synced.
     ///
-    /// The member record is synced at the same time, and so are the files that will be replaced next (``PreparedFiles``).
+    /// The member record is synced at the same time, and so are the files that will be replaced next
+    /// (``PreparedFiles``).
     ///
-    /// - Parameter nextHistory: the record that ``save(_:)`` will get if the epoch finds its quorum. It may differ from
-    ///   the stored record only in its trail.
+    /// - Parameter nextHistory: the record that ``save(_:)`` will receive if a quorum adopts the epoch. It may differ
+    ///   from the stored record only in its `trail` of epochs.
     package mutating func setCurrentEpoch(_ epoch: Int64, nextHistory: HistoryRecord? = nil) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
@@ -66,13 +67,13 @@ extension Store {
             try record(syncs: false) { $0.current = epoch...epoch }
             try takeOver()
             guard isHealing else { return }
-            // The consent holds for one loss only.
+            // The data has been restored, so remove any pending `accept-loss`. It must not apply to a later loss.
             try Decision.acceptLoss.remove(from: directory, &volume)
             try endHealing()
         } catch { throw fail(error) }
     }
 
-    /// The number of this server in its ensemble; `nil` if there is no such file.
+    /// Returns the server id in the file `myid`, or `nil` if the file does not exist.
     ///
     /// - Throws: `.layout` if the first line is not a number.
     package mutating func serverID() throws(StorageError) -> Int64? {
@@ -88,10 +89,10 @@ extension Store {
             return logged
         }
         guard logged > stored else { return stored }
-        // The history of the new epoch was adopted, and only the rename is missing.
+        // If the temporary epoch file covers the log, the server had adopted that epoch and crashed before the rename.
         guard let pending = try pendingEpoch(), pending >= logged else {
-            // A crash came between the new leader's transactions, which were synced first, and the epoch. Nobody was told
-            // of them: the server goes on in its old epoch, which is safe, and not in the new one, which would not be.
+            // The server crashed after syncing the new leader's transactions but before storing the epoch. It never
+            // acknowledged them, so it is safe to continue in the old epoch. Claiming the new epoch would not be safe.
             if let accepted = try readEpoch(FileName.acceptedEpoch), accepted >= logged { return stored }
             throw StorageError(
                 .epochs, file: directory.snapshotPath(FileName.currentEpoch),
@@ -102,7 +103,8 @@ extension Store {
         return pending
     }
 
-    /// What was about to become the current epoch. A file that was never written to its end says nothing: a failed write left it.
+    /// Returns the epoch in `currentEpoch.tmp`. Returns `nil` if the file is missing, or a failed write left it
+    /// unreadable.
     private mutating func pendingEpoch() throws(StorageError) -> Int64? {
         do throws(StorageError) {
             return try readEpoch(FileName.currentEpoch + FileName.temporarySuffix)

@@ -1,21 +1,22 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Reading back what was logged, for servers that were away for longer than memory goes back.
+/// Reads transactions from the logs for learners that are too far behind to catch up from the leader's memory.
 extension Store {
-    /// Where a transaction stands, so that the next part of a history need not be looked for from the begin of its file.
+    /// The position of a transaction in a log, which lets the next read resume without scanning the file from its
+    /// start.
     struct Bookmark {
         let file: Zxid
         let zxid: Zxid
         let offset: Int64
     }
 
-    /// One for each learner that catches up, as a rule.
+    /// The maximum number of bookmarks. Each learner that is catching up normally needs one.
     private static var bookmarkLimit: Int { 16 }
 
-    /// How large the logs are that hold what is behind a transaction, and the newest snapshot beside them.
+    /// Returns the total size of the logs from `zxid` onward, and the size of the newest snapshot.
     ///
-    /// - Returns: `nil` if no log can hold the transaction.
+    /// - Returns: `nil` if no log reaches back to `zxid`.
     package mutating func historySizes(
         behind zxid: Zxid
     ) throws(StorageError) -> (logBytes: Int64, snapshotBytes: Int64)? {
@@ -30,14 +31,15 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Whether the logs tell everything that has followed a transaction.
+    /// Returns whether the logs contain every transaction after `zxid`.
     ///
-    /// A snapshot that a leader sent stands for transactions that no log here has, and older logs may end with some
-    /// that were never committed. Numbers do not show that gap when an epoch ends in it, but the snapshot does: its own
-    /// transaction is in no log. Nor is the begin of an epoch, at which a leader may write one as well: that counts as a
-    /// gap too. What lies in front of all snapshots is left over from a purge, with gaps that nothing shows any more.
+    /// A snapshot received from a leader covers transactions that are in no local log, and the logs before it may end
+    /// with uncommitted transactions. Zxids do not reveal such a gap if the epoch changes within it, so any snapshot
+    /// whose zxid is in no log counts as a gap. That includes a snapshot that a leader wrote at the start of an epoch.
+    /// Logs older than all snapshots are left over from a purge, and are rejected because their gaps can no longer be
+    /// detected.
     ///
-    /// To be asked before the first part of a history is read; costs reading the logs without examining them.
+    /// Call this before the first read for a learner. It scans the logs without verifying each entry.
     package mutating func isHistoryWhole(behind zxid: Zxid) throws(StorageError) -> Bool {
         try begin(in: .open)
         do throws(StorageError) {
@@ -54,7 +56,7 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// The newest transaction in the file that can hold one.
+    /// Returns the newest logged zxid at or before `zxid`, and the log that holds it.
     private mutating func newest(
         through zxid: Zxid, in files: [Zxid]
     ) throws(StorageError) -> (file: Zxid, zxid: Zxid)? {
@@ -66,12 +68,12 @@ extension Store {
         return try reader.newest(through: zxid, &volume).map { (name, $0.header.zxid) }
     }
 
-    /// Transactions from the logs: the newest one at or before `after`, and what follows it.
+    /// Returns the newest logged transaction at or before `after`, followed by the later transactions.
     ///
     /// - Parameters:
-    ///   - through: the last one wanted.
-    ///   - limitBytes: after so many bytes no more are read; the rest is to be asked for again.
-    /// - Returns: `nil` if there is no transaction at or before `after`, or the logs are not whole from there on.
+    ///   - through: the last zxid to return.
+    ///   - limitBytes: reading stops after this many bytes, and the caller must ask again for the rest.
+    /// - Returns: `nil` if there is no transaction at or before `after`, or the logs have a gap or corruption after it.
     package mutating func history(
         after: Zxid, through: Zxid, limitBytes: Int
     ) throws(StorageError) -> [Proposal]? {
@@ -79,7 +81,7 @@ extension Store {
         do throws(StorageError) {
             let files = try directory.logFiles(&volume)
             guard let first = files.lastIndex(where: { $0 <= after }) else { return nil }
-            // A companion's copy is as old as the start.
+            // Reload the member record, because the background thread's store has a copy that dates from startup.
             member = try MemberRecord.read(in: directory.snapshots, &volume) ?? member
             var found: [Proposal] = []
             var bytes = 0
@@ -102,14 +104,14 @@ extension Store {
         if let index = bookmarks.firstIndex(where: { $0.file == name && $0.zxid == after }) {
             reader.resume(at: bookmarks.remove(at: index).offset)
         }
-        // Only the newest of those is told, and it does not count: one more is wanted at the least.
+        // The starting transaction does not count towards the limit, so every call returns at least one new one.
         if let newest = try reader.newest(through: after, &volume) { found = [Proposal(newest)] }
-        // Behind the last one that is wanted another thread may be writing.
+        // Stop at `through`, because the log thread may be writing the entries after it.
         while bytes < limitBytes, found.last?.zxid != through {
             let offset = reader.offset
             switch try reader.next(&volume) {
             case .cleanEnd: return true
-            // The log that is being written ends in room that was reserved, or the file was cut short under our hands.
+            // The active log ends in preallocated space, or the file was truncated while it was being read.
             case .damage: return false
             case .transaction(let transaction) where transaction.isNoPart(ofHistoryThrough: found.last?.zxid): continue
             case .transaction(let transaction):

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Recovery: the newest snapshot that is whole, then every transaction behind it.
+/// Recovery loads the newest intact snapshot and replays every later transaction.
 ///
 /// ```
 /// snapshots   none, but transactions exist      refuse (or begin from the empty tree, if told to trust)
@@ -12,13 +12,14 @@ import ConclaveWire
 ///             damage, gap, missing end          refuse
 /// ```
 ///
-/// What was found is synced before anything is answered: a process may have been killed between write and sync, and what
-/// only the page cache holds must not be shown to anybody.
+/// The recovered files are synced before the server answers any request. The previous process may have been killed
+/// between a write and its sync, and data that exists only in the page cache must not become visible.
 extension Store {
-    /// Loads everything into the target.
+    /// Loads the snapshot and the logs into `target`.
     ///
-    /// - Throws: see the table above; the message names file, offset, expected and found. Nothing was changed then, except
-    ///   that missing folders were made and left-over temporary files were removed.
+    /// - Throws: in the cases that the table above refuses. The message gives the file, the offset, and what was
+    ///   expected and found. The directory is then unchanged, apart from newly created folders and removed temporary
+    ///   files.
     package mutating func recover(into target: inout some RecoveryTarget) throws(StorageError) -> Recovered {
         try begin(in: state == .truncated ? .truncated : .closed)
         do throws(StorageError) { return try load(into: &target) } catch { throw fail(error) }
@@ -33,7 +34,7 @@ extension Store {
         if candidates.isEmpty {
             let hasLogs = try hasEntries(files)
             guard try mayBeginAnew(hasLogs: hasLogs, confirmed) else {
-                // Whatever logs are here have nothing in them, and would be in the way.
+                // Any logs here are empty. Remove them, because a new log may need the same name.
                 try TornTailRepair.clean(nil, end: recovered.lastZxid, in: directory, &volume)
                 try establish(&recovered, confirmed)
                 return recovered
@@ -51,7 +52,8 @@ extension Store {
         recovered.snapshotZxid = base.zxid
         var replay = LogReplay<D>(directory, files: files, base: base.zxid, limit: options.maximumEntryBytes)
         replay.joints = joints
-        // Snapshots that could not be used. A received one stands for transactions that no log here has.
+        // The newer snapshots that could not be loaded. The logs must contain each of their zxids, because a snapshot
+        // received from a leader covers transactions that are in no local log.
         var skipped = candidates.prefix { $0.zxid != base.zxid }.map(\.zxid)
         try replay.run(confirmed: confirmed, &volume) { run in
             if !skipped.isEmpty { skipped.removeAll { zxid in run.contains { $0.header.zxid == zxid } } }
@@ -98,9 +100,9 @@ extension Store {
         }
     }
 
-    /// Without any snapshot: whether to begin with an empty tree.
+    /// Returns whether a directory without any snapshot may start from an empty tree.
     private mutating func mayBeginAnew(hasLogs: Bool, _ confirmed: Zxid?) throws(StorageError) -> Bool {
-        // Whether they reach back to the first transaction, and on to the last one, shows when they are replayed.
+        // The replay will check that the logs are complete from the first transaction to the last.
         if hasLogs, options.trustEmptySnapshot { return true }
         if hasLogs {
             throw StorageError(
@@ -130,7 +132,7 @@ extension Store {
         return false
     }
 
-    /// Whether anything but an unfinished beginning is in a log.
+    /// Returns whether a log contains more than a file header, which may be incomplete.
     private mutating func hasEntries(_ name: Zxid) throws(StorageError) -> Bool {
         let path = directory.logPath(name)
         let file = try volume.open(path)
@@ -153,7 +155,7 @@ extension Store {
         try writer.publish(&volume)
     }
 
-    /// The marker has done its work once there is a snapshot.
+    /// Removes the `initialize` file, which is no longer needed once a snapshot exists.
     private mutating func forgetInitializeMark() throws(StorageError) {
         let path = PathText.join(directory.logRoot, FileName.initialize)
         if try volume.exists(path) {
@@ -162,7 +164,7 @@ extension Store {
         }
     }
 
-    /// The reference's limit on how many snapshots are tried.
+    /// The maximum number of snapshots that are tried, as in Apache's server.
     private static var candidateLimit: Int { 100 }
 
     mutating func loadSnapshot(
@@ -207,7 +209,7 @@ extension Store {
         }
     }
 
-    /// Syncs whatever the recovered state rests on.
+    /// Syncs all files and folders that the recovered state depends on.
     private mutating func makeDurable(_ base: SnapshotName, _ replay: LogReplay<D>) throws(StorageError) {
         for (file, range) in replay.unconfirmed { try rewrite(range, of: directory.logPath(file)) }
         try volume.synchronize(path: directory.snapshotPath(base.name))
@@ -218,8 +220,8 @@ extension Store {
         if directory.logs != directory.snapshots { try volume.synchronizeDirectory(directory.logs) }
     }
 
-    /// Writes bytes of a file anew, as they are. After a sync that failed the system may take them for written although
-    /// they are not, and a sync alone would then do nothing.
+    /// Rewrites a range of a file with the same bytes. After a failed sync the kernel may mark pages as clean although
+    /// they never reached the disk, and another sync alone would then do nothing.
     private mutating func rewrite(_ range: Range<Int64>, of path: String) throws(StorageError) {
         let file = try volume.openForWriting(path)
         defer { volume.close(file) }
@@ -232,7 +234,8 @@ extension Store {
         log = LogWriter(directory, options)
         snapshot = nil
         schedule.reset()
-        // A server that is killed again and again must not have ever more to replay.
+        // Count the replayed transactions towards the next snapshot, so that repeated crashes do not make the replay
+        // ever longer.
         schedule.appended(recovered.replayed, bytes: 0)
         state = .open
     }

@@ -1,13 +1,13 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Removing what is no longer needed.
+/// Purges old snapshots and logs.
 extension Store {
-    /// Keeps the newest snapshots that are whole, and all logs that are needed to go on from the oldest of them.
+    /// Keeps the newest `retainSnapshots` intact snapshots and the logs that they need, and removes older files.
     ///
-    /// Snapshots that were not read since the start are read now, which blocks for as long as that takes; damaged ones do not
-    /// count. If fewer are whole than should stay, nothing is removed. Snapshots go before logs and old logs before newer ones:
-    /// at every moment each snapshot that is there has all logs behind it.
+    /// Snapshots that have not been verified since startup are read now, which blocks the caller. If too few are
+    /// intact, nothing is removed. Snapshots are removed before logs, and older logs before newer ones, so every
+    /// remaining snapshot always has all the logs that follow it.
     ///
     /// - Returns: the paths removed.
     package mutating func purge() throws(StorageError) -> [String] {
@@ -43,7 +43,7 @@ extension Store {
         return nil
     }
 
-    /// Whether a snapshot can be loaded and will be there after a crash.
+    /// Returns whether a snapshot is intact, and syncs it if so.
     private mutating func isWhole(_ name: SnapshotName) throws(StorageError) -> Bool {
         if verified.contains(name.name) { return true }
         let path = directory.snapshotPath(name.name)

@@ -10,10 +10,10 @@ import ConclaveWire
 /// checkSnapshot(bytes) …   reads back; at the end rename and sync of the folder
 /// ```
 extension Store {
-    /// Begins the snapshot of the state directly behind a transaction, which may still be on its way to the log: it has to be
-    /// there when the snapshot is sealed. One that a leader sent may have any zxid; ``installSnapshot(digest:)`` ends it.
+    /// Begins a snapshot of the state after the transaction `zxid`, which must be logged by the time the snapshot is
+    /// sealed. A snapshot received from a leader may have any zxid, and is finished with ``installSnapshot(digest:)``.
     ///
-    /// - Throws: `.misuse` if another one is being written.
+    /// - Throws: `.misuse` if another snapshot is being written.
     package mutating func beginSnapshot(zxid: Zxid) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
@@ -22,7 +22,8 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// What ``beginSnapshot(zxid:)`` does to the log, if a companion writes the snapshot.
+    /// Ends the current log file and resets the snapshot schedule. Call it when the background thread's store begins a
+    /// snapshot.
     package mutating func rollLog() throws(StorageError) {
         try begin(in: .open)
         schedule.reset()
@@ -37,7 +38,7 @@ extension Store {
         schedule.reset()
     }
 
-    /// Appends encoded parts.
+    /// Appends encoded sessions, ACLs or nodes to the snapshot.
     package mutating func writeSnapshot(_ bytes: [UInt8]) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
@@ -46,11 +47,12 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Ends the writing; ``checkSnapshot(limitBytes:)`` follows. Blocks for one short sync.
+    /// Finishes writing the snapshot and blocks for one short sync. Call ``checkSnapshot(limitBytes:)`` next.
     ///
-    /// - Parameter digest: the digest of the tree and the transaction after which it held; left out if the options say so.
-    /// - Parameter logged: where the history ends, which a companion does not know.
-    /// - Throws: `.misuse` if the snapshot is ahead of the history, which would have a gap when it goes on.
+    /// - Parameter digest: the tree's digest and the zxid at which it was taken. It is omitted if `writesDigest` is
+    ///   off.
+    /// - Parameter logged: the last logged zxid, which the background thread's store does not track itself.
+    /// - Throws: `.misuse` if the snapshot is ahead of the log, which would leave a gap in the log.
     package mutating func sealSnapshot(digest: (zxid: Zxid, digest: TreeDigest)?, logged: Zxid? = nil)
         throws(StorageError)
     {
@@ -58,7 +60,7 @@ extension Store {
         try begin(in: .open)
         do throws(StorageError) {
             if let zxid = snapshot?.zxid {
-                // The begin of an epoch is no transaction: the history in front of it is whole without it.
+                // A zxid with counter 0 marks the start of an epoch and is never logged, so it may be ahead of the log.
                 let isBeginOfEpoch = zxid.counter == 0 && zxid.epoch > max(lastZxid, .zero).epoch
                 guard zxid <= lastZxid || isBeginOfEpoch else {
                     throw StorageError(.misuse, "a snapshot at \(zxid) of a history that ends with \(lastZxid)")
@@ -68,8 +70,8 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Reads back about so many bytes of the sealed snapshot, and publishes it when all have been read.
-    /// - Returns: whether it has been published.
+    /// Verifies about `limitBytes` more bytes of the sealed snapshot, and publishes it once all of it is verified.
+    /// - Returns: whether the snapshot has been published.
     package mutating func checkSnapshot(limitBytes: Int) throws(StorageError) -> Bool {
         try begin(in: .open)
         do throws(StorageError) {
@@ -84,12 +86,13 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Publishes a snapshot received from a leader, in place of the history: what the logs hold beyond it is dropped, so that
-    /// a later start does not replay what the leader never had.
+    /// Publishes a snapshot received from a leader and drops all later log entries, so that a restart does not replay
+    /// transactions that the leader never had.
     ///
-    /// A crash in between leaves the old history, or a beginning of it.
+    /// A crash partway through leaves the old history or a prefix of it.
     ///
-    /// - Parameter keeping: what of the old history goes to `conclave.replaced`; at least what lies beyond the snapshot does.
+    /// - Parameter keeping: the part of the old history to preserve in `conclave.replaced`. Transactions later than the
+    ///   snapshot are always preserved.
     package mutating func installSnapshot(
         digest: (zxid: Zxid, digest: TreeDigest)?, keeping: Keeping? = nil
     ) throws(StorageError) {
@@ -108,7 +111,7 @@ extension Store {
             published(writer.zxid)
             if lastZxid > writer.zxid {
                 let isDropped = try dropHistory(behind: writer.zxid, mustExist: false)
-                // It has just been read back and published.
+                // The snapshot was verified a moment ago, so this fails only if the file has become corrupt since.
                 guard isDropped else {
                     throw StorageError(
                         .corrupt, file: directory.snapshotPath(FileName.snapshot(writer.zxid)),
@@ -120,7 +123,7 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Gives up the snapshot that is being written.
+    /// Discards the snapshot that is being written.
     package mutating func abandonSnapshot() throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) { try dropUnfinished() } catch { throw fail(error) }

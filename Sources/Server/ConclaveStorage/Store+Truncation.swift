@@ -1,13 +1,14 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Dropping the end of the history, because the leader never had it.
+/// Truncates transactions that the leader does not have from the end of the history.
 extension Store {
-    /// Removes everything behind a transaction: log entries, later logs, and snapshots that contain, or may contain, something
-    /// later. The entries are copied to `conclave.replaced` first. Recover again afterwards: memory is ahead of the disk.
+    /// Removes the log entries after `zxid`, and the snapshots that may contain any of them. The entries are first
+    /// copied to `conclave.replaced`. The caller must recover again, because its tree is then ahead of the disk.
     ///
-    /// - Returns: `false` if the transaction is not in the history, or no whole snapshot at or before it is left: the newest
-    ///   ones may hold an end that was never committed. Nothing was removed then, and the store goes on as it was.
+    /// - Returns: `false`, with nothing removed and the store still usable, if `zxid` is not in the history or no
+    ///   intact snapshot at or before it is left. Newer snapshots cannot be used, because they may hold uncommitted
+    ///   transactions.
     package mutating func truncate(to zxid: Zxid) throws(StorageError) -> Bool {
         try begin(in: .open)
         do throws(StorageError) {
@@ -22,7 +23,7 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Lets go of everything, so that it is read again: memory has gone another way than the disk.
+    /// Closes the files so that recovery can run again. Call it when the tree in memory has diverged from the disk.
     package mutating func rewind() throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {
@@ -34,17 +35,18 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Drops what is later than a transaction, in an order that leaves a whole history after a crash at any point: the mark is
-    /// lowered first, then logs go from the newest to the oldest, each for certain before the next, then snapshots.
+    /// Drops everything after `zxid` in an order that leaves a consistent history after a crash at any point. It lowers
+    /// the confirmed mark, durably removes logs one by one from the newest to the oldest, and then removes snapshots.
     ///
-    /// - Parameter mustExist: whether the transaction must be in the logs, unless a snapshot ends with it. Then the end is kept
-    ///   here; else the caller has done that.
-    /// - Returns: whether there is a history that ends there; if not, nothing was dropped.
+    /// - Parameter mustExist: whether `zxid` must be in a log or be a snapshot's zxid. If `true`, this method also
+    ///   copies the dropped entries to `conclave.replaced`; otherwise the caller has done so.
+    /// - Returns: `false`, with nothing dropped, if the history cannot be made to end at `zxid`.
     mutating func dropHistory(behind zxid: Zxid, mustExist: Bool) throws(StorageError) -> Bool {
         guard let base = try snapshotToKeep(zxid) else { return false }
         let files = try directory.logFiles(&volume)
         let boundary = try boundary(behind: zxid, in: files)
-        // The begin of an epoch is no transaction. Whoever has the epoch's first one has what its leader had at the begin.
+        // The start of an epoch (counter 0) is never logged. But a server that has the epoch's first transaction also
+        // has the state with which the leader started the epoch.
         let next = boundary?.next ?? files.first { $0 > zxid }
         let isBeginOfEpoch = zxid.counter == 0 && next?.epoch == zxid.epoch
         guard !mustExist || base.zxid == zxid || boundary?.last == zxid || isBeginOfEpoch else { return false }
@@ -67,14 +69,14 @@ extension Store {
         return true
     }
 
-    /// Where the log that holds a transaction would be cut to end with it.
+    /// The point at which a log must be truncated to end with a given transaction.
     struct Boundary {
         let file: Zxid
         /// The last transaction that stays.
         var last: Zxid?
-        /// `nil` if nothing later is in the file.
+        /// The offset at which to truncate, or `nil` if the file has no later transaction.
         var cut: Int64?
-        /// The transaction that stands there.
+        /// The first transaction that the truncation removes.
         var next: Zxid?
     }
 
@@ -103,7 +105,7 @@ extension Store {
         try volume.synchronize(file)
     }
 
-    /// The newest whole snapshot that contains nothing later than a transaction.
+    /// Returns the newest intact snapshot that contains nothing later than `zxid`.
     private mutating func snapshotToKeep(_ zxid: Zxid) throws(StorageError) -> SnapshotName? {
         for name in try directory.snapshotFiles(&volume) where name.zxid <= zxid {
             do throws(StorageError) {
@@ -117,8 +119,8 @@ extension Store {
         return nil
     }
 
-    /// Whether a snapshot contains something later than its name says and than a transaction. Damaged ones are left alone: they
-    /// are not loaded either.
+    /// Returns whether a snapshot contains a transaction later than `zxid`, despite its name. Returns `false` for a
+    /// corrupt snapshot, which can stay because recovery will not load it.
     private mutating func isAhead(_ name: SnapshotName, of zxid: Zxid) throws(StorageError) -> Bool {
         do throws(StorageError) {
             let summary = try SnapshotReader.verify(

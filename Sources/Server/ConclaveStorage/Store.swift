@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The history of one server on disk: logs, snapshots and epochs, in the reference's formats.
+/// One server's logs, snapshots and epoch files, in Apache ZooKeeper's formats.
 ///
-/// Owned by one storage thread; every call blocks. Any error is final: after it the store answers `.stopped` to everything,
-/// because what is on disk is no longer known, and the server must end.
+/// One thread owns a store, and every call blocks. After any error the state of the disk is unknown, so all further
+/// calls throw `.stopped` and the server must stop.
 ///
-/// The order of calls: ``recover(into:)`` first, then any others; after ``truncate(to:)`` recover again.
+/// Call ``recover(into:)`` before any other method, and again after ``truncate(to:)``.
 package struct Store<D: Disk> {
     var volume: Volume<D>
     let directory: DataDirectory
@@ -14,7 +14,7 @@ package struct Store<D: Disk> {
     var state = State.closed
     var log: LogWriter<D>
     var prepared = PreparedFiles()
-    /// Exists from recovery on.
+    /// The file that records how far the log is synced. Recovery opens it.
     var mark: ConfirmedMark<D>?
     var snapshot: SnapshotWriter<D>?
     var check: SnapshotCheck<D>?
@@ -22,17 +22,17 @@ package struct Store<D: Disk> {
     package internal(set) var lastZxid = Zxid(rawValue: -1)
     /// The newest snapshot that was loaded or written.
     package internal(set) var newestSnapshot: Zxid?
-    /// Names of snapshots that were read whole since the start.
+    /// The names of the snapshots that have been verified since startup.
     var verified: Set<String> = []
     var schedule: SnapshotSchedule
-    /// Where the parts of histories end that were read last.
+    /// The log positions at which recent reads for learners stopped.
     var bookmarks: [Bookmark] = []
-    /// Of a member of an ensemble.
+    /// The member record, or `nil` for a standalone server.
     var member: MemberRecord?
-    /// The number of this server, while the record names another.
+    /// This server's id, set only while the member record names another server as the owner of the files.
     var borrower: Int64?
     var isHealing = false
-    /// Why a snapshot was passed over that may be whole.
+    /// The I/O error that made recovery skip a snapshot which may be intact.
     var unreadable: StorageError?
     private var failure: StorageError?
 
@@ -42,8 +42,8 @@ package struct Store<D: Disk> {
     }
 
     /// - Parameters:
-    ///   - dataDirectory: where `myid` and the folder of snapshots lie ("dataDir").
-    ///   - logDirectory: where the folder of logs lies ("dataLogDir"); may be the same.
+    ///   - dataDirectory: the directory that contains `myid` and the snapshot folder ("dataDir").
+    ///   - logDirectory: the directory that contains the log folder ("dataLogDir"). It may equal `dataDirectory`.
     package init(disk: D, dataDirectory: String, logDirectory: String, options: StorageOptions = StorageOptions()) {
         volume = Volume(disk: disk)
         directory = DataDirectory(dataDirectory: dataDirectory, logDirectory: logDirectory)
@@ -52,8 +52,9 @@ package struct Store<D: Disk> {
         schedule = SnapshotSchedule(options)
     }
 
-    /// A second store on the same files, for another thread: it writes snapshots, purges and reads histories while this one
-    /// appends. It must rest while this one truncates, installs a snapshot or recovers.
+    /// Returns a second store on the same files, with which a background thread writes snapshots, purges and reads logs
+    /// while this store appends. The second store must be idle while this one truncates, installs a snapshot or
+    /// recovers.
     package func companion(on disk: D) -> Store {
         var other = self
         other.volume = Volume(disk: disk)
@@ -77,7 +78,7 @@ package struct Store<D: Disk> {
     /// The space of the volume that holds the logs.
     package var logSpace: DiskSpace? { volume.disk.space(in: directory.logs) }
 
-    /// Writes a batch, syncs it and proves it.
+    /// Writes and syncs a batch, and returns a receipt that says how far the log is durable.
     ///
     /// - Throws: `.misuse` if the batch does not follow what was appended before.
     package mutating func append(_ batch: borrowing LogBatch) throws(StorageError) -> DurableReceipt {
@@ -98,12 +99,12 @@ package struct Store<D: Disk> {
     private mutating func recordJoints(of batch: borrowing LogBatch) throws(StorageError) {
         let first = EpochJoints.Joint(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
         let joints = (batch.firstZxid.counter == 1 ? [first] : []) + batch.joints
-        // Usually the joint was stored together with the epoch.
+        // Usually `setCurrentEpoch` has already stored the epoch boundary, and no write is needed.
         guard !joints.allSatisfy(self.joints.all.contains) else { return }
         try record(syncs: options.forceSync) { for joint in joints { $0.joints.add(joint) } }
     }
 
-    /// Ends the log file, so that the next start has nothing to judge. The store can be recovered again.
+    /// Closes the files cleanly, so that the next start finds no torn write. The store can be recovered again.
     package mutating func close() throws(StorageError) {
         if case .damaged = state { return letGo() }
         try begin(in: .open)
@@ -121,7 +122,7 @@ package struct Store<D: Disk> {
         } catch { throw fail(error) }
     }
 
-    /// Closes every file as it is, as the end of the process would: nothing more is written and nothing tidied up.
+    /// Closes every file without writing or cleaning up anything, as if the process had exited.
     package mutating func letGo() {
         log.letGo(&volume)
         mark?.close(&volume)
@@ -131,9 +132,9 @@ package struct Store<D: Disk> {
         state = .closed
     }
 
-    // MARK: One fate
+    // MARK: Failure handling
 
-    /// Every call begins here.
+    /// Throws if the store has failed or is not in the `required` state. Every operation calls this first.
     func begin(in required: State?) throws(StorageError) {
         if let failure {
             throw StorageError(.stopped, "storage stopped after an error: \(failure)")
@@ -143,14 +144,15 @@ package struct Store<D: Disk> {
         }
     }
 
-    /// Every error passes through here.
+    /// Marks the store as failed and returns `error`. Every operation passes its errors through this method.
     mutating func fail(_ error: StorageError) -> StorageError {
         if failure == nil { failure = error }
         return error
     }
 }
 
-/// When a snapshot is due: by transactions or bytes since the last one, less a random part of up to one half.
+/// Decides when a snapshot is due, from the transactions and bytes logged since the last snapshot. Both thresholds are
+/// reduced at random by up to one half.
 struct SnapshotSchedule {
     private let every: Int
     private let everyBytes: Int64
@@ -174,7 +176,7 @@ struct SnapshotSchedule {
         self.bytes += Int64(bytes)
     }
 
-    /// A snapshot has begun: counts from zero and draws new limits.
+    /// Resets the counters and draws new random thresholds. Called when a snapshot begins.
     mutating func reset() {
         count = 0
         bytes = 0

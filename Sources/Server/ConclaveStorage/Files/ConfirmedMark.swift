@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// The highest zxid known to be synced, in a small file of its own beside the logs.
+/// The highest zxid that is known to be synced, kept in a small file beside the logs.
 ///
-/// Apache's log format cannot say which of its entries were synced, so a damaged entry could be a torn write that nobody
-/// was promised anything about, or the loss of an acknowledged one. This file, physically apart, tells: it is rewritten after
-/// each sync, without a sync of its own. It may therefore lag behind after a power failure, never run ahead; a lagging mark only
-/// proves less. Apache's server ignores the file.
+/// Apache ZooKeeper's log format does not record which entries were synced. A bad entry could therefore be a harmless
+/// torn write or the loss of an acknowledged transaction, and this file tells the two apart. The file is rewritten
+/// after each sync of the log but is not synced itself, so after a power failure it may lag behind the log. It is never
+/// ahead, and a lagging mark only detects fewer losses. Apache's server ignores the file.
 ///
 /// ```
 ///  0  8 bytes  "CNCLMARK"
@@ -20,10 +20,10 @@ struct ConfirmedMark<D: Disk> {
 
     private let file: D.File
     private(set) var zxid: Zxid
-    /// Used again after every sync.
+    /// Reused after every sync to avoid allocations.
     private var buffer = ByteWriter()
 
-    /// What a mark file says.
+    /// The result of reading the mark file.
     enum Found: Equatable {
         case absent
         case damaged
@@ -44,7 +44,7 @@ struct ConfirmedMark<D: Disk> {
         return .confirmed(Zxid(rawValue: zxid))
     }
 
-    /// Opens or makes the file and writes a zxid that is certain to survive.
+    /// Opens or creates the mark file and durably writes `zxid` to it.
     static func establish(
         _ zxid: Zxid, _ directory: DataDirectory, _ volume: inout Volume<D>
     ) throws(StorageError) -> ConfirmedMark {
@@ -65,7 +65,7 @@ struct ConfirmedMark<D: Disk> {
         self.zxid = zxid
     }
 
-    /// Everything through `zxid` has been synced.
+    /// Records that the log has been synced through `zxid`. The mark file itself is not synced.
     mutating func confirm(_ zxid: Zxid, _ volume: inout Volume<D>) throws(StorageError) {
         buffer.truncate(to: 0)
         Self.encode(zxid, into: &buffer)
@@ -73,7 +73,7 @@ struct ConfirmedMark<D: Disk> {
         self.zxid = zxid
     }
 
-    /// As ``confirm(_:_:)``, and the mark itself is certain to survive. The only way to lower it.
+    /// Writes `zxid` and syncs the mark file. Always lower the mark this way, so that a crash cannot undo the change.
     mutating func set(_ zxid: Zxid, _ volume: inout Volume<D>) throws(StorageError) {
         try confirm(zxid, &volume)
         try volume.truncate(file, to: Int64(Self.byteCount))

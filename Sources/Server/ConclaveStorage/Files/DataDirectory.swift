@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// Where everything lies, and what lies there.
+/// Builds the paths in a server's data directories and lists the files in them.
 struct DataDirectory: Sendable {
-    /// The folder of `myid`.
+    /// `dataDir`, which contains `myid`.
     let root: String
     /// The folder of snapshots and epoch files.
     let snapshots: String
     /// The folder of logs.
     let logs: String
-    /// The folder above the folder of logs.
+    /// `dataLogDir`, the parent of the log folder.
     let logRoot: String
 
     init(dataDirectory: String, logDirectory: String) {
@@ -18,10 +18,11 @@ struct DataDirectory: Sendable {
         logs = PathText.join(logDirectory, FileName.versionDirectory)
     }
 
-    /// That of snapshots, and that of logs if it is another.
+    /// The snapshot folder, followed by the log folder if the two differ.
     var folders: [String] { logs == snapshots ? [snapshots] : [snapshots, logs] }
 
-    /// Where damaged files go: inside their folder, because that may be a file system of its own.
+    /// Returns the folder that receives the corrupt files of `folder`. It is a subfolder, because `folder` may be a
+    /// mount point and a rename cannot cross file systems.
     static func aside(_ folder: String) -> String { PathText.join(folder, FileName.damaged) }
     static func replaced(_ folder: String) -> String { PathText.join(folder, FileName.replaced) }
 
@@ -39,7 +40,7 @@ struct DataDirectory: Sendable {
         return number
     }
 
-    /// Makes what is missing, and refuses a layout that would hide files.
+    /// Creates missing folders. Throws if a log or a snapshot is in the wrong folder, where recovery would overlook it.
     func prepare<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) {
         try volume.createDurableDirectory(snapshots)
         guard logs != snapshots else { return }
@@ -57,12 +58,12 @@ struct DataDirectory: Sendable {
         }
     }
 
-    /// Logs by first zxid, oldest first.
+    /// Returns the first zxid of each log file, oldest first.
     func logFiles<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) -> [Zxid] {
         var zxids: [Zxid] = []
         for name in try volume.list(logs) {
             guard let zxid = FileName.logZxid(name) else { continue }
-            // Two spellings of one zxid would be two files of one name to everything below.
+            // The rest of the module identifies a log by its zxid, so only the canonical spelling is allowed.
             guard name == FileName.log(zxid) else {
                 throw StorageError(
                     .layout, file: PathText.join(logs, name), "the name should be \(FileName.log(zxid))")
@@ -72,13 +73,13 @@ struct DataDirectory: Sendable {
         return zxids.sorted()
     }
 
-    /// Snapshots, newest first; of equal zxids the uncompressed one first.
+    /// Returns the snapshots, newest first. If two have the same zxid, the uncompressed one comes first.
     func snapshotFiles<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) -> [SnapshotName] {
         let names = try volume.list(snapshots)
         return names.compactMap(FileName.snapshot).sorted { ($1.zxid, $0.name.count) < ($0.zxid, $1.name.count) }
     }
 
-    /// Removes what a crash left of snapshots being written, and of a log being mended.
+    /// Removes the temporary files that a crash leaves while a snapshot is written or a log is repaired.
     func removeTemporaries<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) {
         for name in try volume.list(snapshots)
         where name.hasPrefix("snapshot.") && name.hasSuffix(FileName.temporarySuffix) {

@@ -23,32 +23,33 @@ package enum FileName {
     package static let currentEpoch = "currentEpoch"
     package static let serverID = "myid"
     package static let initialize = "initialize"
-    /// See ``ConfirmedMark``.
+    /// The file that records how far the log is synced; see ``ConfirmedMark``.
     package static let confirmed = "conclave.confirmed"
-    /// See ``MemberRecord``.
+    /// The file that records which ensemble member owns the data; see ``MemberRecord``.
     package static let member = "conclave.member"
-    /// It is there while a server fetches what it has lost.
+    /// A marker file that exists while the server fetches lost data from the leader.
     package static let healing = "conclave.healing"
-    /// The folder of files that have been set aside.
+    /// The folder into which corrupt files are moved.
     package static let damaged = "conclave.damaged"
-    /// See ``HistoryRecord``.
+    /// The file that identifies the history in this directory; see ``HistoryRecord``.
     package static let history = "conclave.history"
-    /// See ``CommittedMark``.
+    /// The file that records how far the log is committed; see ``CommittedMark``.
     package static let committed = "conclave.committed"
-    /// The folder of what a leader's history has taken the place of.
+    /// The folder that preserves local data after the leader's history has replaced it.
     package static let replaced = "conclave.replaced"
-    /// The copy of a log that is being mended.
+    /// The temporary copy of a log that is being repaired.
     package static let mending = "conclave.mending"
-    /// This marker file is written when a member gives up its copy, and stays until a start finds that the member has a history again.
+    /// A marker file that is written when a member gives up its data. It is removed by the first start at which the
+    /// member has a history again.
     static let givenUp = "conclave.given-up"
     package static let acceptLoss = Decision.acceptLoss.fileName
-    /// Files with this ending are being written; a crash leaves them behind.
+    /// The suffix of files that are still being written. A crash can leave such files behind.
     package static let temporarySuffix = ".tmp"
 
     package static func log(_ zxid: Zxid) -> String { "log." + hexadecimal(zxid) }
     package static func snapshot(_ zxid: Zxid) -> String { "snapshot." + hexadecimal(zxid) }
 
-    /// Whether a file is part of a server's history or of its promises.
+    /// Returns whether `name` is a log, a snapshot, an epoch file, the confirmed mark or the member record.
     static func isOfStore(_ name: String) -> Bool {
         logZxid(name) != nil || snapshot(name) != nil
             || [acceptedEpoch, currentEpoch, currentEpoch + temporarySuffix, confirmed, member].contains(name)
@@ -63,7 +64,7 @@ package enum FileName {
         return zxid(parts[1])
     }
 
-    /// What the name of a snapshot says; `nil` for every other name.
+    /// Parses the file name of a snapshot. Returns `nil` for any other name.
     package static func snapshot(_ name: String) -> SnapshotName? {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 2 || parts.count == 3, parts[0] == "snapshot", let zxid = zxid(parts[1]) else {
@@ -82,7 +83,7 @@ package enum FileName {
     }
 }
 
-/// How the bytes of a snapshot file are packed; told by the last part of its name.
+/// The compression of a snapshot file, as indicated by its file extension.
 package enum SnapshotCompression: Equatable, Sendable {
     case none
     case gzip
@@ -97,15 +98,15 @@ package enum SnapshotCompression: Equatable, Sendable {
     }
 }
 
-/// A snapshot file as its name describes it.
+/// The parsed file name of a snapshot.
 package struct SnapshotName: Equatable, Sendable {
     package let name: String
-    /// The last transaction it contains.
+    /// The last transaction that the snapshot contains.
     package let zxid: Zxid
     package let compression: SnapshotCompression
 }
 
 extension SnapshotName {
-    /// Without compression.
+    /// Creates the name of an uncompressed snapshot.
     package init(_ zxid: Zxid) { self.init(name: FileName.snapshot(zxid), zxid: zxid, compression: .none) }
 }

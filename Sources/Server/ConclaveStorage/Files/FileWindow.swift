@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// A piece of a file in memory, loaded as it is asked for: files are read in bounded memory.
+/// Buffers one part of a file at a time, so that a file of any size can be read in bounded memory.
 struct FileWindow<D: Disk> {
     static var pieceBytes: Int { 256 << 10 }
 
     let file: D.File
     let size: Int64
     private(set) var buffer: [UInt8] = []
-    /// Where in the file the buffer begins.
+    /// The file offset of the buffer's first byte.
     private(set) var base: Int64 = 0
 
     init(_ file: D.File, _ volume: inout Volume<D>) throws(StorageError) {
@@ -15,8 +15,8 @@ struct FileWindow<D: Disk> {
         size = try volume.size(of: file)
     }
 
-    /// Brings bytes of the file into the buffer.
-    /// - Returns: where in the buffer they are; `nil` if the file ends before them.
+    /// Loads `count` bytes at `offset` into the buffer.
+    /// - Returns: their range in the buffer, or `nil` if the file is too short.
     mutating func load(_ offset: Int64, _ count: Int, _ volume: inout Volume<D>) throws(StorageError) -> Range<Int>? {
         guard offset >= 0, count <= size - offset else { return nil }
         let start = offset - base
@@ -31,7 +31,7 @@ struct FileWindow<D: Disk> {
         return buffer.count < count ? nil : 0..<count
     }
 
-    /// Where the first byte that is not zero lies in a part of the file; `nil` if all are.
+    /// Returns the offset of the first non-zero byte in `range`, or `nil` if there is none.
     mutating func firstNonZero(in range: Range<Int64>, _ volume: inout Volume<D>) throws(StorageError) -> Int64? {
         var offset = range.lowerBound
         while offset < range.upperBound {
@@ -43,7 +43,7 @@ struct FileWindow<D: Disk> {
         return nil
     }
 
-    /// One past the last byte that is not zero in a part of the file; its beginning if all are.
+    /// Returns the offset after the last non-zero byte in `range`, or the start of `range` if there is none.
     mutating func endOfNonZero(in range: Range<Int64>, _ volume: inout Volume<D>) throws(StorageError) -> Int64 {
         var end = range.lowerBound
         var offset = range.lowerBound
@@ -58,7 +58,7 @@ struct FileWindow<D: Disk> {
 }
 
 extension Span<UInt8> {
-    /// The index of the first byte that is not zero. Cost: eight bytes a step.
+    /// The index of the first non-zero byte. The search compares eight bytes at a time.
     var firstNonZero: Int? {
         var index = 0
         // SAFETY: The loop's condition leaves eight bytes from index.
@@ -72,7 +72,7 @@ extension Span<UInt8> {
         return nil
     }
 
-    /// The index of the last byte that is not zero. Cost: eight bytes a step.
+    /// The index of the last non-zero byte. The search compares eight bytes at a time.
     var lastNonZero: Int? {
         var end = count
         // SAFETY: The loop's condition leaves eight bytes before end.

@@ -3,11 +3,13 @@ import ConclaveCore
 /// Small files whose next contents have been written and synced ahead of time, under their temporary names.
 ///
 /// Replacing a file takes two syncs in series: one of the temporary file, and one of the folder after the rename. When
-/// the next contents can be foreseen, the first sync is done beside an earlier one, so clients do not wait for it. A
-/// prepared file means nothing until it is renamed, and a wrong guess only costs the usual two syncs.
+/// the next contents are predictable, the first sync runs concurrently with an earlier sync, so clients do not wait for
+/// it. A prepared file has no effect until it is renamed, and a wrong prediction only costs the usual two syncs.
 struct PreparedFiles {
     private var contents: [String: [UInt8]] = [:]
 
+    /// Writes and syncs the temporary files, and remembers their contents.
+    ///
     /// - Parameter other: an existing file that is synced at the same time.
     mutating func prepare<D: Disk>(
         _ files: [(path: String, bytes: [UInt8])], syncing other: String?, _ volume: inout Volume<D>
@@ -16,7 +18,7 @@ struct PreparedFiles {
         for (path, bytes) in files { contents[path] = bytes }
     }
 
-    /// Puts new contents in the place of a file. The caller syncs the folder.
+    /// Atomically replaces the file at `path`. The caller must sync the folder.
     ///
     /// - Returns: whether these contents had been prepared.
     @discardableResult
@@ -25,7 +27,7 @@ struct PreparedFiles {
     {
         let temporary = path + FileName.temporarySuffix
         var isPrepared = contents.removeValue(forKey: path) == bytes
-        // The file may have lain there for months, and a clean-up job may have removed it.
+        // The temporary file may be months old, and a cleanup job may have removed it.
         if isPrepared { isPrepared = try volume.readSmallFile(temporary) == bytes }
         if !isPrepared { try volume.writeTemporaries([(path, bytes)]) }
         try volume.rename(temporary, to: path)

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A disk whose failures are storage errors, with the few compound operations that the formats need.
+/// Wraps a disk, converts its errors to ``StorageError``, and adds the compound operations that storage needs.
 package struct Volume<D: Disk> {
     package var disk: D
 
@@ -72,10 +72,11 @@ package struct Volume<D: Disk> {
 
     // MARK: Compound operations
 
-    /// Makes a folder with those above it, such that all of them survive a crash.
+    /// Creates a folder and its missing parents so that all of them survive a crash.
     ///
-    /// From the top down, each synced into its parent before the next is made: what a crash leaves unsynced is then at most
-    /// the lowest folder that exists, and it is synced again here.
+    /// Folders are created from the top down, and each folder's parent is synced before the next folder is created. An
+    /// earlier crash can therefore have left only the deepest existing folder unsynced, and its parent is synced again
+    /// here.
     package mutating func createDurableDirectory(_ directory: String) throws(StorageError) {
         var missing: [String] = []
         var current = directory
@@ -88,7 +89,8 @@ package struct Volume<D: Disk> {
         }
         if current != "/", current != "." {
             do { try disk.synchronizeDirectory(PathText.parent(of: current)) } catch {
-                // A folder above the data directory may be closed to the server; then it is not one that the server made.
+                // The server may lack permission for a folder above the data directory. The server did not create such
+                // a folder, so it need not sync it.
                 guard error.reason == .notPermitted else { throw StorageError(error) }
             }
         }
@@ -98,14 +100,15 @@ package struct Volume<D: Disk> {
         }
     }
 
-    /// Makes sure that a file that exists survives a crash; its name is the caller's affair.
+    /// Syncs the contents of an existing file. The caller must sync the folder to make the name durable.
     mutating func synchronize(path: String) throws(StorageError) {
         let file = try openForWriting(path)
         defer { close(file) }
         try synchronize(file)
     }
 
-    /// Copies the beginning of a file over whatever is at a path. The caller syncs and closes the copy.
+    /// Copies the first `end` bytes of `file` to `path`, replacing any file there. The caller syncs and closes the
+    /// copy.
     mutating func copy(_ file: D.File, through end: Int64, to path: String) throws(StorageError) -> D.File {
         if try exists(path) { try remove(path) }
         let copy = try create(path)
@@ -116,7 +119,7 @@ package struct Volume<D: Disk> {
         return copy
     }
 
-    /// Writes bytes of one file to the same place in another, or in itself; or so many bytes further on.
+    /// Copies a range of `source` to the same offsets, plus `shift`, in `target`. The two may be the same file.
     mutating func transfer(_ range: Range<Int64>, from source: D.File, to target: D.File, shift: Int64 = 0)
         throws(StorageError)
     {
@@ -130,7 +133,7 @@ package struct Volume<D: Disk> {
         }
     }
 
-    /// Reads a small file; `nil` if there is none. Longer ones are an error.
+    /// Returns the contents of a file, or `nil` if it does not exist. Throws if it is longer than `limit` bytes.
     package mutating func readSmallFile(_ path: String, limit: Int = 4096) throws(StorageError) -> [UInt8]? {
         guard try exists(path) else { return nil }
         let file = try open(path)
@@ -144,7 +147,8 @@ package struct Volume<D: Disk> {
         return bytes
     }
 
-    /// Replaces a small file: write beside it, sync, rename, sync the folder. After a crash the file is the old or the new.
+    /// Atomically replaces a small file: writes and syncs a temporary file, renames it, and syncs the folder. After a
+    /// crash the file has either its old or its new contents.
     package mutating func publish(_ bytes: [UInt8], as name: String, in directory: String) throws(StorageError) {
         let path = PathText.join(directory, name)
         try writeTemporaries([(path, bytes)])
@@ -152,7 +156,7 @@ package struct Volume<D: Disk> {
         try synchronizeDirectory(directory)
     }
 
-    /// Writes the temporary files that are to replace some files, and syncs them all at the same time.
+    /// Writes a temporary file for each of the given paths, and syncs all of them concurrently.
     ///
     /// - Parameter other: an existing file that is synced together with them.
     mutating func writeTemporaries(_ contents: [(path: String, bytes: [UInt8])], syncing other: String? = nil)
@@ -172,19 +176,19 @@ package struct Volume<D: Disk> {
     }
 }
 
-/// Paths as text.
+/// String operations on file paths.
 package enum PathText {
     package static func join(_ directory: String, _ name: String) -> String {
         directory.hasSuffix("/") ? directory + name : directory + "/" + name
     }
 
-    /// As one word for a shell.
+    /// Quotes a path so that a shell passes it as one argument that does not look like an option.
     static func quoted(_ path: String) -> String {
         let word = path.hasPrefix("-") ? "./" + path : path
         return "'" + word.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
     }
 
-    /// The folder above; `/` for what lies in the root, `.` for a bare name.
+    /// Returns the parent folder: `/` for an entry of the root, and `.` for a bare name.
     static func parent(of path: String) -> String {
         var text = path[...]
         while text.count > 1, text.last == "/" { text.removeLast() }

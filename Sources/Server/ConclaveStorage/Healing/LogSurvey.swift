@@ -1,12 +1,13 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Reads a log past its damage: which entries are whole, and what lies between them.
+/// Scans a log, continuing past corruption, to find the intact entries and the corrupt ranges between them.
 struct LogSurvey {
-    /// Bytes that are no entries.
+    /// A range of bytes that holds no valid entry.
     struct Gap {
         var bytes: Range<Int64>
-        /// The whole entries on both sides; `nil` at the ends of the file.
+        /// The gap lies after the intact entry `after` and before the intact entry `before`. Each is `nil` if the file
+        /// has no entry on that side.
         var after: Zxid?
         var before: Zxid?
     }
@@ -15,10 +16,11 @@ struct LogSurvey {
     static let gapBytes = Int64(Limits.damagedStretch.value)
 
     private(set) var gaps: [Gap] = []
-    /// Where the wanted entries are.
+    /// The byte range of each wanted entry that was found.
     private(set) var places: [Zxid: Range<Int64>] = [:]
 
-    /// `nil` if the damage is beyond the limits, or entries behind it are out of order: a node's value may look like one.
+    /// Returns `nil` if the corruption exceeds the limits, or if entries after a gap are out of order. In that case the
+    /// scan may have mistaken a node's data for a log entry.
     static func read<D: Disk>(_ reader: inout LogFileReader<D>, wanted: Set<Zxid>, _ volume: inout Volume<D>)
         throws(StorageError) -> LogSurvey?
     {

@@ -1,7 +1,8 @@
 import ConclaveCore
 
-/// What Apache's files do not prove about a member of an ensemble: whose they are, that the epoch files are unchanged, and that
-/// nothing is missing between two epochs. It fits into one sector and is overwritten where it is.
+/// Records what Apache ZooKeeper's file formats cannot show about an ensemble member: which server owns the files,
+/// whether the epoch files were altered, and whether transactions are missing between two epochs. The record fits into
+/// one sector and is overwritten in place.
 ///
 /// ```
 ///  0  8 bytes  "CNCLMMBR"
@@ -19,18 +20,20 @@ struct MemberRecord: Equatable, Sendable {
 
     var server: Int64
     var accepted: Int64
-    /// More than one number while the file is being replaced.
+    /// The values that the `currentEpoch` file may hold. The range covers the old and the new epoch while that file is
+    /// being replaced.
     var current: ClosedRange<Int64>
     var joints = EpochJoints()
 
-    /// Whether the epoch files can be what a server has left.
+    /// Returns whether the values in the epoch files are consistent with this record.
     func allows(_ epochs: StoredEpochs) -> Bool {
         guard epochs.accepted >= accepted, epochs.current >= current.lowerBound else { return false }
-        // A server that does not keep this record may have run here since.
+        // A higher accepted epoch may come from a server that ran on these files without updating the record, so the
+        // upper bound does not apply then.
         return epochs.accepted > accepted || epochs.current <= current.upperBound
     }
 
-    /// Prepares for the adoption of an epoch, while the history ends with `last`.
+    /// Updates the record before `epoch` becomes the current epoch. `last` is the newest logged transaction.
     mutating func expect(_ epoch: Int64, after last: Zxid) {
         current = min(current.lowerBound, epoch)...max(current.upperBound, epoch)
         if last.rawValue <= epoch << 32 { joints.expect(UInt32(truncatingIfNeeded: epoch), after: last) }
@@ -45,7 +48,7 @@ struct MemberRecord: Equatable, Sendable {
         try volume.synchronizeDirectory(folder)
     }
 
-    /// `nil` if there is none, or it is damaged itself: then it proves nothing.
+    /// Returns `nil` if the record is missing or corrupt. A corrupt record says nothing about the other files.
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> MemberRecord? {
         guard let bytes = try volume.readSmallFile(PathText.join(folder, FileName.member)), bytes.count == byteCount
         else { return nil }
@@ -90,7 +93,8 @@ struct MemberRecord: Equatable, Sendable {
     }
 }
 
-/// What stands in front of the newest epochs. Zxids do not show it: any transaction may be the last of its epoch.
+/// For each recent epoch, the zxid that precedes its first transaction. Zxids alone cannot reveal a gap between two
+/// epochs, because any transaction may be the last of its epoch.
 struct EpochJoints: Equatable, Sendable {
     struct Joint: Equatable, Sendable {
         let epoch: UInt32
@@ -102,22 +106,23 @@ struct EpochJoints: Equatable, Sendable {
 
     mutating func add(_ joint: Joint) { all = all.filter { $0.epoch != joint.epoch }.suffix(Self.limit - 1) + [joint] }
 
-    /// Adds the joint of an epoch that has no transaction yet. Earlier epochs that never got one are dropped, so that
-    /// a series of elections does not displace the joints of the log.
+    /// Adds the boundary of an epoch that has no transaction yet. Earlier epochs without transactions are dropped, so
+    /// that a series of elections does not evict the boundaries that occur in the log.
     mutating func expect(_ epoch: UInt32, after last: Zxid) {
         all.removeAll { $0.epoch > last.epoch }
         add(Joint(epoch: epoch, before: last))
     }
 
-    /// `nil` if that is not known.
+    /// Returns the zxid that directly precedes `zxid`, or `nil` if it is unknown.
     func predecessor(of zxid: Zxid) -> Zxid? {
         zxid.counter > 1 ? Zxid(rawValue: zxid.rawValue - 1) : all.last { $0.epoch == zxid.epoch }?.before
     }
 
-    /// Whether something else is known to stand in front of the first transaction of an epoch.
+    /// Returns whether `next` starts an epoch whose recorded predecessor is not `last`, which means that the log has a
+    /// gap.
     func separates(_ last: Zxid, from next: Zxid) -> Bool {
         guard next.counter == 1, let before = predecessor(of: next) else { return false }
-        // The begin of an epoch stands for everything in front of it.
+        // A zxid with counter 0 marks the start of an epoch and covers all earlier transactions.
         return last.counter == 0 ? last < before : last != before
     }
 }

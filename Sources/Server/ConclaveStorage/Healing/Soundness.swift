@@ -1,18 +1,18 @@
 import ConclaveCore
 
-/// Whether a member of an ensemble has everything that it has promised and acknowledged.
+/// Whether an ensemble member's disk still holds every epoch and transaction that the member has acknowledged.
 package enum Soundness: Equatable, Sendable {
     case whole
-    /// It has nothing. Only the others can tell whether it is new or has lost its disk.
+    /// The member has no data. Only the other servers can tell whether it is new or has lost its disk.
     case empty
-    /// It has nothing, and must not take itself for new.
+    /// The member has no data and is not allowed to start a new database.
     case blank
-    /// Its files are whole, and those of another server.
+    /// The files are intact but belong to another server.
     case borrowed(from: Int64)
-    /// It has begun to fetch what it had lost.
+    /// The member has started to fetch its lost data from a leader and has not finished.
     case fetching
-    /// Its files cannot be used, and still lie where they were.
-    /// - Parameter holes: filling them may be all that it takes.
+    /// The files are unusable and have not been moved aside yet.
+    /// - Parameter holes: corrupt ranges of the logs. Refilling them from other servers may be enough to recover.
     case damaged(StorageError, holes: [LogHole])
 
     package var isDamaged: Bool { if case .damaged = self { true } else { false } }
@@ -23,17 +23,18 @@ package struct MemberData: Sendable {
     package var recovered = Recovered()
     package var epochs = StoredEpochs(accepted: 0, current: 0)
     package var soundness = Soundness.whole
-    /// The operator has given up this copy in favour of another server's copy, so this server must not begin a new history.
+    /// The operator has discarded this server's data in favour of another server's, so this server must not begin a new
+    /// history.
     package var needsHistory = false
     package var lineage = StoredLineage()
-    /// The command with which a person lets the server go on without what is lost.
+    /// The shell command with which the operator lets the server continue without the lost data.
     package var lastResort = ""
 
     package init() {}
 }
 
 extension StorageError {
-    /// Whether files are not what they were, on a disk that works.
+    /// Whether the error means corrupt or missing files, as opposed to a failing disk or a wrong setup.
     var isDamage: Bool {
         switch code {
         case .corrupt, .gap, .missing, .noSnapshot, .epochs: true

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Damaged bytes of a log, and the transactions that stood there.
+/// A corrupt byte range of a log, with the zxids of the transactions that it held.
 package struct LogHole: Equatable, Sendable {
     typealias Patch = (offset: Int64, bytes: [UInt8])
 
@@ -11,27 +11,28 @@ package struct LogHole: Equatable, Sendable {
 
     package var byteCount: Int { Int(bytes.upperBound - bytes.lowerBound) }
 
-    /// `nil` if the entries do not fit.
+    /// Returns the bytes that repair the hole, or `nil` if the entries do not fill it exactly.
     func patch(of entries: [Zxid: [UInt8]]) -> Patch? {
         let filling = (bytes.lowerBound == 0 ? LogFormat.header : []) + zxids.flatMap { entries[$0] ?? [] }
         return filling.count == byteCount ? (bytes.lowerBound, filling) : nil
     }
 }
 
-/// Mending logs entry by entry, for when no quorum of whole servers is left.
+/// Repairs individual log entries when no quorum of intact servers is left.
 ///
-/// A zxid stands for the same transaction on every server, so any whole copy will do, from a damaged server too. A hole is
-/// filled only if the entries fit it to the byte. That shows that nothing else stood there.
+/// A zxid identifies the same transaction on every server, so any intact copy of an entry will do, even from a server
+/// with other corruption. A hole is filled only if the entries match its size exactly, which shows that it held nothing
+/// else.
 ///
 /// Source: Alagappan et al., Protocol-Aware Recovery (FAST 2018).
 extension Store {
-    /// In the logs behind the snapshot with which the recovery has failed.
+    /// Finds the holes in the logs that follow the snapshot loaded by the failed recovery.
     mutating func findHoles() throws(StorageError) -> [LogHole] {
         guard let base = newestSnapshot else { return [] }
         var confirmed: Zxid?
         if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) {
             confirmed = zxid
-            // It may be all that shows the damage, and must do so after a power failure too.
+            // Sync the mark, because it may be the only evidence of the corruption and must survive a power failure.
             try ConfirmedMark.establish(zxid, directory, &volume).close(&volume)
         }
         let files = try directory.logFiles(&volume)
@@ -49,7 +50,7 @@ extension Store {
         return holes
     }
 
-    /// `nil` if that is not known.
+    /// Returns the zxids of the transactions that the gap held, or `nil` if they cannot be determined.
     private func zxids(in gap: LogSurvey.Gap, of file: Zxid, through last: Zxid?) -> [Zxid]? {
         if gap.before == file { return [] }
         let most = gap.bytes.count / (LogFormat.entryHeaderBytes + LogFormat.minimumTransactionBytes)
@@ -70,7 +71,8 @@ extension Store {
         return try LogSurvey.read(&reader, wanted: wanted, &volume)
     }
 
-    /// Those of some entries that are whole here, as the log has them, as far as one message holds them.
+    /// Returns the raw log entries for those `zxids` that are intact on this server, up to the size of one repair
+    /// message.
     package mutating func entries(_ zxids: [Zxid]) throws(StorageError) -> [RepairMessage.Entry] {
         try begin(in: nil)
         do throws(StorageError) {
@@ -91,7 +93,7 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// Writes entries where they stood, and reads everything again.
+    /// Writes the entries into the holes and runs recovery again.
     package mutating func fill(
         _ holes: [LogHole], with entries: [Zxid: [UInt8]], into target: inout some RecoveryTarget
     )
@@ -108,7 +110,8 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// A mended copy replaces the log. Mended in place, it would look whole after a sync that failed, until the power fails.
+    /// Replaces the log with a repaired copy. If the log were patched in place and the sync failed, it would look
+    /// intact only until the next power failure.
     private mutating func mend(_ name: Zxid, with patches: [LogHole.Patch]) throws(StorageError) {
         let log = try volume.open(directory.logPath(name))
         defer { volume.close(log) }

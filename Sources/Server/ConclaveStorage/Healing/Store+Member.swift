@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// The start of a member of an ensemble, which goes on after damage because the others can heal it.
+/// Recovery for an ensemble member. A member starts even with corrupt files, because other servers can restore its
+/// data.
 ///
 /// ```
 /// damaged ─ beginHealing ─▶ files set aside ─▶ fetching ─ setCurrentEpoch ─▶ whole
@@ -8,7 +9,7 @@ import ConclaveCore
 ///    └───── a person accepts the loss: cut in front of the damage ──────────▶ whole
 /// ```
 extension Store {
-    /// What the file `conclave.healing` says.
+    /// The contents of the file `conclave.healing`.
     private enum Stage: String {
         case moving = "moving\n"
         case fetching = "fetching\n"
@@ -16,9 +17,10 @@ extension Store {
 
     private var stagePath: String { directory.snapshotPath(FileName.healing) }
 
-    /// Takes the place of ``recover(into:)``, and reads the epochs. After damage the target is as it was.
+    /// Recovers an ensemble member and reads its epochs; call it instead of ``recover(into:)``. If the files are
+    /// corrupt, the result says so and `target` is unchanged.
     ///
-    /// - Throws: what is no damage: a disk that fails, files in the wrong place.
+    /// - Throws: only errors other than corruption, such as a failing disk or files in the wrong folder.
     package mutating func recover(member server: Int64, into target: inout some RecoveryTarget) throws(StorageError)
         -> MemberData
     {
@@ -61,7 +63,7 @@ extension Store {
             return data
         }
         let current = data.epochs.current
-        // Files of another server stay its files until this one has adopted an epoch with them.
+        // Files copied from another server keep that server as their owner until this server adopts an epoch.
         let owner = data.epochs.accepted == 0 ? server : member?.server ?? server
         if owner != server { borrower = server }
         let record = MemberRecord(
@@ -83,7 +85,7 @@ extension Store {
 
     var joints: EpochJoints { member?.joints ?? EpochJoints() }
 
-    /// Compares the record with the files, before anything is made anew that is missing.
+    /// Checks the files against the member record. This must run before recovery recreates any missing file.
     private mutating func readMember(_ server: Int64) throws(StorageError) {
         let ofLogs = try MemberRecord.read(in: directory.logs, &volume)
         member =
@@ -111,7 +113,7 @@ extension Store {
         }
     }
 
-    /// Keeps the record up to date, if there is one.
+    /// Applies `change` to the member record and writes it. Does nothing if the store has no member record.
     mutating func record(syncs: Bool, _ change: (inout MemberRecord) -> Void) throws(StorageError) {
         guard var record = member else { return }
         change(&record)
@@ -119,7 +121,7 @@ extension Store {
         member = record
     }
 
-    /// Makes the files of another server this one's.
+    /// Records this server as the owner of files that were copied from another server.
     mutating func takeOver() throws(StorageError) {
         guard let server = borrower.take() else { return }
         member?.server = server
@@ -128,7 +130,8 @@ extension Store {
 
     // MARK: Healing
 
-    /// A leader is about to send what is lost. No start takes this server for whole before ``setCurrentEpoch(_:)``.
+    /// Prepares to receive the lost data from a leader. Until ``setCurrentEpoch(_:)`` is called, the data counts as
+    /// incomplete, even after a restart.
     ///
     /// - Returns: the folders into which damaged files have been moved.
     package mutating func beginHealing() throws(StorageError) -> [String] {
@@ -163,7 +166,7 @@ extension Store {
         try volume.publish(Array(stage.rawValue.utf8), as: FileName.healing, in: directory.snapshots)
     }
 
-    /// Only the files of the latest damage are kept.
+    /// Deletes the files that an earlier healing set aside, so that only the most recent corrupt files are kept.
     private mutating func clearAside() throws(StorageError) {
         for folder in directory.folders.map(DataDirectory.aside) where try volume.exists(folder) {
             for name in try volume.list(folder) where FileName.isOfStore(name) {

@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// Going on without what is lost, because a person has said so. Nothing is deleted: what goes is set aside.
+/// Continues without the lost data after the operator has accepted the loss. Unusable files are moved aside, not
+/// deleted.
 extension Store {
     mutating func acceptLoss(_ server: Int64, _ found: MemberData, into target: inout some RecoveryTarget)
         throws(StorageError) -> MemberData
@@ -23,14 +24,14 @@ extension Store {
     mutating func cutBeforeDamage(writesEpochs: Bool = true) throws(StorageError) {
         let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
         let (base, end) = try wholeBeginning(snapshots, logs)
-        // No epoch may come again of which anything here tells.
+        // Accept the highest epoch that any file mentions, so that no epoch is used twice.
         var accepted = (snapshots.map(\.zxid) + logs + [end]).map { Int64($0.epoch) }.max() ?? 0
         accepted = max(accepted, member?.accepted ?? 0, (try? readEpoch(FileName.acceptedEpoch)) ?? 0)
         if writesEpochs {
             try writeEpoch(accepted, FileName.acceptedEpoch)
             try writeEpoch(Int64(end.epoch), FileName.currentEpoch)
         }
-        // Logs whose transactions are all in the snapshot go too: the damage may be in them.
+        // If the logs add nothing to the snapshot, move all of them aside, because they may contain the corruption.
         let keepsLogs = base.map { end > $0.zxid } ?? false
         try moveAside { name in
             if let log = FileName.logZxid(name) { return !keepsLogs || log > end }
@@ -41,7 +42,7 @@ extension Store {
         try moveAside { $0 == FileName.confirmed || $0 == FileName.member }
     }
 
-    /// The newest snapshot that is whole, and how far the logs go on from it.
+    /// Returns the newest intact snapshot and the last zxid that can be replayed on top of it.
     private mutating func wholeBeginning(_ snapshots: [SnapshotName], _ logs: [Zxid]) throws(StorageError)
         -> (base: SnapshotName?, end: Zxid)
     {
@@ -59,7 +60,7 @@ extension Store {
         return (base, replay.end)
     }
 
-    /// Copies a log aside, and ends it with a transaction.
+    /// Truncates a log after the transaction `end`, having first saved a copy with the damaged files.
     private mutating func cut(_ name: Zxid, behind end: Zxid) throws(StorageError) {
         let (path, aside) = (directory.logPath(name), DataDirectory.aside(directory.logs))
         let file = try volume.openForWriting(path)

@@ -1,32 +1,33 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The files of a server that may be running: it appends, purges and truncates while they are read. Nothing is changed.
+/// Reads, without modifying them, the files of a server that may be appending, purging and truncating concurrently.
 ///
-/// Between ``open()`` and ``close()`` only the logs count that were there at the start, so reading comes to an end.
+/// Only the logs that existed at ``open()`` are read until ``close()``, so reading always terminates.
 package struct LiveDataReader<D: Disk> {
     private let directory: DataDirectory
     private var volume: Volume<D>
-    /// Oldest first, as ``open()`` found them.
+    /// The snapshots that existed at ``open()``, oldest first.
     package private(set) var snapshots: [SnapshotName] = []
-    /// Without epoch files a server commits whatever its own disk has.
+    /// Whether the directory has no epoch files. Such a server is standalone and commits everything that it has logged.
     package private(set) var standsAlone = false
-    /// How far the server had synced at ``open()``; `nil` for Apache's.
+    /// The last zxid that the server had synced at ``open()``. It is `nil` for Apache's server, which does not record
+    /// it.
     package private(set) var synced: Zxid?
-    /// `nil` if the server has none.
+    /// The server's history id, or `nil` if it has none.
     package private(set) var history: HistoryID?
-    /// Damage that ended a log, unless the next log went on with the next number.
+    /// The corruption that ended the reading of a log. It is cleared if the next log continues with the next zxid.
     package private(set) var damage: StorageError?
-    /// Whether the last two transactions that were read stand in the same file.
+    /// Whether the last two transactions that were read came from the same file.
     package private(set) var isInSameFile = false
     private var logs: [Zxid] = []
     private var files: [Zxid: D.File] = [:]
     private var index = 0
     private var reader: LogFileReader<D>?
-    /// Where the newest transaction stands that was read.
+    /// The position of the transaction that was read last.
     private var bookmark: Store<D>.Bookmark?
 
-    /// So many logs are opened ahead. A purge does not take an open file away.
+    /// The number of logs that are opened in advance. An open file stays readable even if the server purges it.
     private static var openLimit: Int { 64 }
 
     package init(dataDirectory: String, logDirectory: String, disk: D) {
@@ -65,12 +66,12 @@ package struct LiveDataReader<D: Disk> {
         (files, reader) = ([:], nil)
     }
 
-    /// The snapshots that are there now, oldest first.
+    /// Lists the snapshots again and returns them, oldest first.
     package mutating func currentSnapshots() throws(StorageError) -> [SnapshotName] {
         try directory.snapshotFiles(&volume).reversed()
     }
 
-    /// - Returns: the digest at the file's end, if it has one.
+    /// Reads a snapshot into `target` and returns the digest at the end of the file, if there is one.
     package func read(_ name: SnapshotName, into target: inout some RecoveryTarget) throws(StorageError)
         -> SnapshotDigest?
     {
@@ -85,7 +86,7 @@ package struct LiveDataReader<D: Disk> {
 
     package func path(of name: SnapshotName) -> String { directory.snapshotPath(name.name) }
 
-    /// Goes behind the newest transaction at or before a zxid, and returns it.
+    /// Returns the newest transaction at or before `zxid` and positions the reader after it.
     package mutating func seek(_ zxid: Zxid) throws(StorageError) -> Transaction? {
         index = logs.lastIndex { $0 <= zxid } ?? 0
         (reader, damage) = (nil, nil)
@@ -100,7 +101,7 @@ package struct LiveDataReader<D: Disk> {
         return found
     }
 
-    /// The next transaction that is later than `last`; `nil` at the end. Whether it follows `last` is the caller's question.
+    /// Returns the next transaction that is later than `last`, or `nil` at the end. The caller must check for a gap.
     package mutating func next(after last: Zxid) throws(StorageError) -> Transaction? {
         while index < logs.count {
             let name = logs[index]
@@ -122,21 +123,22 @@ package struct LiveDataReader<D: Disk> {
         return nil
     }
 
-    /// Whether the logs hold a transaction now. What was read a moment ago may have been cut off.
+    /// Returns whether the logs still hold `zxid`. The server may have truncated a transaction since it was read.
     package mutating func holds(_ zxid: Zxid) throws(StorageError) -> Bool {
         guard let name = logs.last(where: { $0 <= zxid }), let file = try openIfPresent(name) else { return false }
         defer { volume.close(file) }
         return try newest(through: zxid, in: file, named: name).found?.header.zxid == zxid
     }
 
-    /// Makes sure that what was read is on the server's disk: a power failure must not take back what a backup has.
+    /// Syncs the server's log through `zxid`, so that a power failure cannot make the server lose a transaction that
+    /// the backup contains.
     package mutating func makeDurable(through zxid: Zxid) throws(StorageError) {
         if case .confirmed(let mark) = try ConfirmedMark.read(directory, &volume), mark >= zxid { return }
         guard let name = logs.last(where: { $0 <= zxid }), let file = try openIfPresent(name) else { return }
         defer { volume.close(file) }
-        // A file system that is mounted for reading may refuse, and has nothing to lose.
+        // A read-only file system may refuse the sync, but it has no unsynced data to lose.
         try? volume.synchronize(file)
-        // A broken link is no such refusal: after it every call fails.
+        // Detect a broken connection to a remote disk, which the line above would hide: it makes every later call fail.
         _ = try volume.size(of: file)
     }
 
@@ -155,7 +157,8 @@ package struct LiveDataReader<D: Disk> {
         return (found, reader)
     }
 
-    /// The reader would look at all the padding, up to 64 MiB in every round.
+    /// Returns whether the next entry header is all zeros. Without this check, ``LogFileReader`` would scan up to 64
+    /// MiB of padding every time it reaches the end of the log.
     private mutating func isAtPadding() throws(StorageError) -> Bool {
         guard let reader else { return false }
         var window = reader.window
@@ -163,7 +166,8 @@ package struct LiveDataReader<D: Disk> {
         return window.buffer.span.extracting(header).firstNonZero == nil
     }
 
-    /// An entry that is being written looks damaged. It is damaged if it still does after what follows it was seen.
+    /// Records corruption only if a second read confirms it. An entry that the server is still writing looks corrupt
+    /// too, so the entry is read again after the rest of the file has been inspected.
     private mutating func judge(_ found: LogDamage, in name: Zxid, last: Zxid) throws(StorageError) {
         guard let reader else { return }
         var inspector = TailInspector(reader, limit: Limits.entry.value, last: last)

@@ -1,37 +1,37 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Reads single files of a data directory for people: what is in them, and whether they are sound. Changes nothing.
+/// Reads and verifies a single log or snapshot for the inspection tools, without modifying it.
 package enum StoredFile {
     /// How a log ends.
     package enum LogEnd: Equatable, Sendable {
         /// Nothing but padding follows the last transaction.
         case clean
-        /// The last write was interrupted by a crash; a server that starts cuts it off.
+        /// A crash interrupted the last write. The server truncates the partial write at its next start.
         case torn(TornTail)
-        /// Something that was once synced is not what was written.
+        /// Data that had been synced is corrupt.
         case corrupt(StorageError)
     }
 
-    /// What was found out about a log.
+    /// The result of reading a log.
     package struct LogReport: Equatable, Sendable {
         package let end: LogEnd
         /// The length of the file.
         package let bytes: Int64
-        /// Where the last whole transaction ends.
+        /// The offset at which the last intact transaction ends.
         package let usedBytes: Int64
         package let transactions: Int
         package let first: Zxid?
         package let last: Zxid?
-        /// Sentences about what is odd and yet no damage of this file alone.
+        /// Descriptions of anomalies that do not by themselves prove this file corrupt.
         package let warnings: [String]
     }
 
     /// Reads a log from its beginning.
     ///
-    /// Without the files beside it a torn tail is judged by its look alone, as the end of the newest log.
+    /// No other file is consulted, so a bad tail is classified from its bytes alone, as if this were the newest log.
     ///
-    /// - Parameter visit: called with the place of each transaction, its length with all that frames it, and the transaction.
+    /// - Parameter visit: called with each entry's offset, its length including the framing, and its transaction.
     package static func readLog<D: Disk>(
         _ path: String, disk: D, maximumTransactionBytes limit: Int = StorageOptions().maximumEntryBytes,
         visit: (Int64, Int64, Transaction) -> Void
@@ -76,19 +76,19 @@ package enum StoredFile {
         }
     }
 
-    /// What was found out about a snapshot.
+    /// The result of reading a snapshot.
     package struct SnapshotReport: Sendable {
         package let zxid: Zxid
         package let nodes: Int
         package let digest: SnapshotDigest?
     }
 
-    /// Reads a snapshot and checks its seals.
+    /// Reads a snapshot and verifies its checksums.
     ///
     /// - Parameters:
-    ///   - name: what the file is called, which tells how it is packed and what it contains.
-    ///   - target: gets the parts as they are read; what it got counts for nothing if this throws.
-    /// - Throws: `.corrupt` with the place of the damage.
+    ///   - name: the parsed file name, which gives the compression and the zxid.
+    ///   - target: receives the contents as they are read. Discard them if this method throws.
+    /// - Throws: `.corrupt` with the offset of the corruption.
     package static func readSnapshot<D: Disk>(
         _ path: String, name: SnapshotName, disk: D, into target: inout some RecoveryTarget,
         maximumFieldBytes limit: Int = StorageOptions().maximumEntryBytes

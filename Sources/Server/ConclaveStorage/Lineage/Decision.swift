@@ -10,7 +10,7 @@ package enum Decision: String, CaseIterable, Sendable {
     case continueAlone = "continue-alone"
     /// The server sets its files aside and starts empty.
     case giveUp = "give-up"
-    /// The server goes on although acknowledged writes may be missing from its files.
+    /// The server continues although acknowledged writes may be missing from its files.
     case acceptLoss = "accept-loss"
 
     package var fileName: String { "conclave." + rawValue }

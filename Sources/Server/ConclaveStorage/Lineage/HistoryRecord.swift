@@ -1,7 +1,8 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Which history a data directory holds, and who has had a part in it: the file `conclave.history`. It is replaced as a whole.
+/// The file `conclave.history`, which identifies the transaction history in a data directory and the servers that have
+/// shared it. The file is replaced atomically.
 ///
 /// ```
 ///  0  8 bytes  "CNCLHIST"
@@ -17,12 +18,12 @@ import ConclaveWire
 ///     int      Adler-32 of the bytes before
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
-    /// Who acknowledged the newest transactions.
+    /// The kind of deployment that acknowledged the newest transactions.
     package enum Company: UInt8, Sendable {
         case ensemble
-        /// This server, as the only voter of an ensemble or after a restore.
+        /// This server acknowledged them alone, as the only voter of an ensemble or after a restore.
         case onlyVoter
-        /// This server, standing alone.
+        /// This server acknowledged them in standalone mode.
         case alone
     }
 
@@ -30,14 +31,14 @@ package struct HistoryRecord: Equatable, Sendable {
 
     package var claim: HistoryClaim
     package var company: Company
-    /// The newest one in which this server was by itself.
+    /// The newest epoch in which this server ran without other voters.
     package var epoch: Int64
-    /// See ``HistoryGreeting/met``.
+    /// The servers that are known to have shared this history; see ``HistoryGreeting/met``.
     package var met: [ServerID]?
     package var trail = EpochTrail()
-    /// See ``HistoryGreeting/ancestors``.
+    /// The ids of the earlier histories that this history replaces; see ``HistoryGreeting/ancestors``.
     package var ancestors: [HistoryID] = []
-    /// The history that has replaced this one. A server that knows of one does not serve until the operator decides.
+    /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
     package var successor: HistoryID?
 
     package init(_ claim: HistoryClaim, _ company: Company, epoch: Int64 = 0, met: [ServerID]? = []) {
@@ -47,8 +48,8 @@ package struct HistoryRecord: Equatable, Sendable {
         self.met = met
     }
 
-    /// What still holds for files with this current epoch. A release that knows no such record may have gone on with them, or
-    /// they were copied over those that it was written for.
+    /// Returns the part of the record that is still valid when the `currentEpoch` file holds `current`. The record can
+    /// be stale if a release that does not maintain it has run on the files, or if other files were copied over them.
     package func asFound(inEpoch current: Int64) -> HistoryRecord? {
         guard company != .ensemble, current > epoch else { return self }
         var found = self
@@ -56,7 +57,7 @@ package struct HistoryRecord: Equatable, Sendable {
         return company == .alone ? nil : found
     }
 
-    /// `nil` if there is none, or it is damaged: then it proves nothing, and a leader tells the id anew.
+    /// Returns `nil` if the file is missing or corrupt. The server then learns the history id again from a leader.
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> HistoryRecord? {
         guard var reader = try volume.readSealed(PathText.join(folder, FileName.history), magic: magic) else {
             return nil
@@ -96,8 +97,8 @@ package struct HistoryRecord: Equatable, Sendable {
     }
 }
 
-/// How far a member knows its history to be committed: the file `conclave.committed`. It is overwritten about once a second
-/// without a sync, so after a power failure it may lag or be empty; then it proves less.
+/// The file `conclave.committed`, which holds the highest zxid that the member knows to be committed. It is overwritten
+/// about once a second without a sync, so after a power failure it may lag or be empty. It is only a lower bound.
 ///
 /// ```
 /// "CNCLCOMM" | int version, 1 | long zxid | int Adler-32 of the bytes before
@@ -136,7 +137,7 @@ private func sealed(magic: Int64, _ body: (inout ByteWriter) -> Void) -> [UInt8]
 }
 
 extension Volume {
-    /// What stands between version and checksum; `nil` if there is no such file, or it is not whole.
+    /// Returns a reader for the bytes between the version and the checksum, or `nil` if the file is missing or corrupt.
     fileprivate mutating func readSealed(_ path: String, magic: Int64) throws(StorageError) -> ByteReader? {
         let found: [UInt8]?
         do { found = try readSmallFile(path) } catch {

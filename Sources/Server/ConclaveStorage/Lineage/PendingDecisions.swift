@@ -24,7 +24,7 @@ package struct PendingDecisions<D: Disk> {
         try HistoryRecord.read(in: directory.snapshots, &volume)
     }
 
-    /// The file is empty, so that a decision can be recorded on a full disk.
+    /// Creates the decision's marker file. The file is empty, so that a decision can be recorded on a full disk.
     package mutating func record(_ decision: Decision) throws(StorageError) {
         try volume.publish([], as: decision.fileName, in: directory.root)
     }
@@ -35,10 +35,10 @@ package struct PendingDecisions<D: Disk> {
 
     // MARK: The server's side
 
-    /// Carries out the decisions. The one to accept a loss stays pending, because recovery needs it too.
+    /// Carries out the pending decisions. `accept-loss` stays pending, because recovery needs to see it too.
     ///
     /// - Parameters:
-    ///   - hasOtherVoters: whether the server's configuration lists any.
+    ///   - hasOtherVoters: whether the server's configuration lists other voters.
     ///   - storedLists: the paths of files that list the members of the ensemble.
     /// - Returns: warnings that tell the operator what was done.
     package mutating func carryOut(hasOtherVoters: Bool, storedLists: [String] = [], seed: UInt64)
@@ -51,7 +51,8 @@ package struct PendingDecisions<D: Disk> {
             try cancel(.giveUp)
         }
         if try Decision.continueAlone.isPending(in: directory, &volume) {
-            // A successor stops the members that it meets, so none may arise while the server is still one of them.
+            // Members stop serving when they learn that a new history has replaced theirs, so the server must not begin
+            // one while it is still configured as a member.
             guard !hasOtherVoters else { throw otherVotersAreListed }
             warnings += try beginSuccessor(seed: seed)
             for path in storedLists where try volume.exists(path) { try volume.remove(path) }

@@ -1,13 +1,13 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What of the own history stays in files when a leader's takes its place.
+/// The part of the local history that is preserved on disk when the leader's history replaces it.
 package enum Keeping: Equatable, Sendable {
     case tail(behind: Zxid)
     case everything
 }
 
-/// The folder `conclave.replaced`.
+/// Preserves truncated or replaced data in the folder `conclave.replaced`.
 ///
 /// ```
 /// cut-7.log                    transactions that were cut off, as a log; the newest such cuts are kept
@@ -15,7 +15,7 @@ package enum Keeping: Equatable, Sendable {
 /// 1/                           all files of a history that was replaced; kept until a person deletes it
 /// ```
 extension Store {
-    /// Copies what follows a transaction. The log must have been rolled.
+    /// Copies the transactions after `zxid` to `conclave.replaced`. The log must have been rolled.
     mutating func keepTail(behind zxid: Zxid) throws(StorageError) {
         guard lastZxid > zxid else { return }
         let folder = DataDirectory.replaced(directory.logs)
@@ -24,7 +24,7 @@ extension Store {
             Self.cutNumber(name).map { (name: name, number: $0) }
         }
         let number = (earlier.filter { $0.name.hasSuffix(".log") }.map(\.number).max() ?? 0) + 1
-        // No log holds what has come with a leader's snapshot.
+        // Copy the snapshot too, because transactions that arrived in a leader's snapshot are in no local log.
         if let newest = try directory.snapshotFiles(&volume).first, newest.zxid > zxid {
             try publish("cut-\(number).\(newest.name)", in: folder) { store, path throws(StorageError) in
                 try store.duplicate(store.directory.snapshotPath(newest.name), as: path)
@@ -39,7 +39,8 @@ extension Store {
         try volume.synchronizeDirectory(folder)
     }
 
-    /// A copy gets its name when it is whole: tries that fail, as on a full disk, use up neither numbers nor room.
+    /// Writes a copy under a temporary name and renames it when it is complete. A failed attempt, for example on a full
+    /// disk, therefore uses up neither a number nor disk space.
     private mutating func publish(
         _ name: String, in folder: String, _ write: (inout Self, String) throws(StorageError) -> Void
     ) throws(StorageError) {
@@ -91,9 +92,11 @@ extension Store {
         try volume.synchronize(copy)
     }
 
-    /// Moves all snapshots and logs into a folder of their own, from which a server can start. The log must have been rolled.
+    /// Moves all snapshots and logs into a new numbered folder, from which a server can start. The log must have been
+    /// rolled.
     ///
-    /// The newest snapshot goes last, and the logs behind it: a crash leaves the whole history, or what counts as damage.
+    /// Snapshots move first, from the oldest to the newest, and then the logs. A crash therefore leaves either the
+    /// complete history or a state that recovery reports as damaged.
     mutating func keepEverything() throws(StorageError) {
         let number = try directory.nextReplacedNumber(&volume)
         let kept = { (folder: String) in PathText.join(DataDirectory.replaced(folder), "\(number)") }
@@ -114,7 +117,7 @@ extension Store {
         (newestSnapshot, verified, lastZxid) = (nil, [], .zero)
     }
 
-    /// Sets everything aside, so that the next recovery finds a new server.
+    /// Moves the history aside and deletes the metadata files, so that the next recovery finds an empty directory.
     package mutating func giveUpHistory() throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {

@@ -1,14 +1,14 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a data directory tells of its history besides the transactions.
+/// The metadata that a data directory holds about its transaction history.
 package struct StoredLineage: Sendable {
     package var record: HistoryRecord?
-    /// See ``CommittedMark``.
+    /// The highest zxid that is known to be committed; see ``CommittedMark``.
     package var committed = Zxid.zero
-    /// Where new ids come from.
+    /// The random seed for new history ids.
     package var seed: UInt64 = 0
-    /// A digest in the logs was not that of the tree.
+    /// Whether a digest in the logs differed from the tree's digest during replay.
     package var hadWrongDigest = false
     private var directory = DataDirectory(dataDirectory: ".", logDirectory: ".")
 
@@ -20,7 +20,7 @@ package struct StoredLineage: Sendable {
         committed = try CommittedMark.read(in: directory.logs, &volume)
     }
 
-    /// Where what a leader replaces is kept.
+    /// The folders that preserve data replaced by a leader, as text for messages.
     package var keptIn: String { directory.folders.map(DataDirectory.replaced).joined(separator: " and ") }
 
     /// The shell command with which the operator makes a decision about this data directory.
@@ -28,9 +28,10 @@ package struct StoredLineage: Sendable {
 }
 
 extension Store {
-    /// Takes the place of ``recover(into:)`` for a standalone server, and gives a history without an id one.
+    /// Recovers a standalone server; call it instead of ``recover(into:)``. Assigns a history id if there is none.
     ///
-    /// - Throws: also if the files are those of one voter among several, or the folder of logs is not the one of the last run.
+    /// - Throws: recovery errors, and also if the files belong to a member of an ensemble with several voters, or if
+    ///   the log folder of the previous run is missing.
     package mutating func recoverAlone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
         try begin(in: .closed)
         do throws(StorageError) {
@@ -95,9 +96,10 @@ extension Store {
         }
     }
 
-    /// After ``recover(member:into:)``, for a server whose list, as a person has written it, has no other voter.
+    /// Throws if the data comes from an ensemble with several voters. Call it after ``recover(member:into:)`` when the
+    /// operator's configuration lists no other voter.
     package func checkMayVoteAlone(with data: MemberData) throws(StorageError) {
-        // A restored server has met nobody.
+        // A server that was restored from a backup has an empty `met` list and may vote alone.
         guard let record = data.lineage.record, record.company == .ensemble, record.met != [], data.epochs.current > 0
         else { return }
         throw lostList
@@ -111,8 +113,8 @@ extension Store {
                 + Decision.continueAlone.command(for: directory))
     }
 
-    /// The record is durable when this returns, unless it is the one that ``setCurrentEpoch(_:nextHistory:)`` has prepared.
-    /// That one only adds to the trail, and becomes durable with the next transaction.
+    /// Stores the history record. It is durable on return, unless ``setCurrentEpoch(_:nextHistory:)`` prepared it in
+    /// advance. A prepared record only extends the list of epochs, and becomes durable with the next transaction.
     package mutating func save(_ record: HistoryRecord) throws(StorageError) {
         try begin(in: nil)
         do throws(StorageError) {
@@ -122,7 +124,7 @@ extension Store {
         } catch { throw fail(error) }
     }
 
-    /// See ``CommittedMark``. A mark that cannot be written only lags.
+    /// Records that `zxid` is committed. Write errors are ignored, because the ``CommittedMark`` is allowed to lag.
     package mutating func noteCommitted(_ zxid: Zxid) throws(StorageError) {
         try begin(in: nil)
         let isNew = try? CommittedMark.write(zxid, in: directory.logs, &volume)

@@ -1,17 +1,19 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Entries of a log about which there is nothing to say: whole in a buffer, sound, and numbered one after the other.
+/// The fast path of log replay: decodes entries that are fully buffered, intact and consecutively numbered.
 ///
-/// A start spends its time here; see ``NodeRun``. Whatever else stands in a log ends the run and is left to ``LogFileReader``.
+/// Startup spends most of its time here and in ``NodeRun``. Any other entry ends the run and is left to
+/// ``LogFileReader``.
 struct EntryRun {
     private(set) var transactions: [Transaction] = []
 
-    /// As many as can wait for memory at the same time, about.
+    /// The maximum length of a run. The tree prefetches the nodes of a run, and a processor can overlap about this many
+    /// cache misses.
     private static let countLimit = 16
 
-    /// - Parameter last: the transaction in front of the first.
-    /// - Returns: how many bytes the run takes.
+    /// - Parameter last: the zxid that precedes the first entry of the run.
+    /// - Returns: the number of bytes consumed.
     mutating func read(
         _ buffer: [UInt8], from start: Int, behind last: Zxid, maximumEntryBytes: Int, _ recent: inout RecentEntries
     ) -> Int {
@@ -27,7 +29,7 @@ struct EntryRun {
             else { break }
             let checksum = Adler32.checksum(span.extracting(begin..<end))
             var reader = ByteReader(buffer, in: begin..<end)
-            // The reader of the file comes to the same entry next, and says what is wrong with it.
+            // The error can be dropped, because `LogFileReader` reads the same entry next and reports it.
             guard stored == checksum, let transaction = try? TransactionCodec.decode(&reader),
                 transaction.header.zxid == next
             else { break }

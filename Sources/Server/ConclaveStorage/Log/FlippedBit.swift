@@ -28,7 +28,7 @@ enum FlippedBit {
         (UInt64(left) + modulus - UInt64(right) % modulus) % modulus
     }
 
-    /// By Fermat: `value` to the power of `modulus - 2`.
+    /// Returns the modular inverse, which by Fermat's little theorem is `value` to the power of `modulus - 2`.
     private static func inverse(_ value: UInt64) -> UInt64 {
         var (result, base, exponent) = (UInt64(1), value % modulus, modulus - 2)
         while exponent > 0 {

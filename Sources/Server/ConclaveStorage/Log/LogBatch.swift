@@ -1,21 +1,22 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Log entries of consecutive transactions, to be written as they stand.
+/// Consecutive transactions, encoded as log entries and ready to be written.
 package struct LogBatch: Sendable {
     private var writer = ByteWriter()
     package private(set) var count = 0
-    /// `.zero` while empty.
+    /// The zxid of the first transaction, or `.zero` if the batch is empty.
     package private(set) var firstZxid = Zxid.zero
-    /// `.zero` while empty.
+    /// The zxid of the last transaction, or `.zero` if the batch is empty.
     package private(set) var lastZxid = Zxid.zero
-    /// Where the bytes of the last transaction stand in ``bytes``: what a leader proposes to its followers.
+    /// The range of the last transaction in ``bytes``, without framing. A leader proposes the same bytes to its
+    /// followers.
     package private(set) var lastTransaction = 0..<0
     /// The longest transaction in bytes.
     private var longest = 0
-    /// The first transaction that did not follow the one before; the store refuses such a batch.
+    /// The first zxid that did not directly follow its predecessor. The store rejects a batch with such a gap.
     private var firstGap: Zxid?
-    /// Where epochs begin behind the first transaction.
+    /// The epoch changes between transactions of this batch.
     private(set) var joints: [EpochJoints.Joint] = []
 
     package init() {}
@@ -45,7 +46,7 @@ package struct LogBatch: Sendable {
         added(zxid, from: start)
     }
 
-    /// Empties the batch for the next turn.
+    /// Empties the batch so that it can be reused.
     package mutating func removeAll(keepingCapacity: Bool = false) {
         var kept = ByteWriter()
         if keepingCapacity {
@@ -56,7 +57,8 @@ package struct LogBatch: Sendable {
         writer = kept
     }
 
-    /// - Throws: `.misuse` unless it goes on from the last transaction of the log without a gap, and could be read back.
+    /// - Throws: `.misuse` if the batch does not follow `last`, has a gap, or has a transaction too large to be read
+    ///   back.
     func check(after last: Zxid, maximumEntryBytes limit: Int) throws(StorageError) {
         guard !isEmpty else { return }
         guard last.isFollowed(by: firstZxid) else {

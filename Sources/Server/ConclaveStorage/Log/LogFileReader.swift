@@ -1,21 +1,21 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What stands next in a log file.
+/// The result of reading the next entry of a log file.
 enum LogStep {
     case transaction(Transaction)
-    /// Nothing but zeros up to the end of the file, or the end of the file.
+    /// The file ends here, or only zero padding follows.
     case cleanEnd
-    /// Something that is no entry. What it means is for ``TailInspector`` to find out.
+    /// The bytes are not a valid entry. ``TailInspector`` decides whether they are a torn write or corruption.
     case damage(LogDamage)
 }
 
-/// A place in a log where an entry should be and none is.
+/// A place in a log where a valid entry was expected but not found.
 struct LogDamage: Equatable, Sendable {
     enum Kind: Equatable, Sendable {
-        /// The header of the file is not what it must be.
+        /// The file header is invalid.
         case header
-        /// Checksum and length are zero as behind the last entry, but bytes that are not zero follow.
+        /// The checksum and length are zero, as they are after the last entry, but non-zero bytes follow.
         case hole
         case badLength(Int32)
         /// The file ends inside the entry.
@@ -25,9 +25,9 @@ struct LogDamage: Equatable, Sendable {
     }
 
     let kind: Kind
-    /// Where the entry begins.
+    /// The file offset at which the bad entry begins.
     let offset: Int64
-    /// Where the entry ends, as far as that can be told.
+    /// The file offset at which the bad entry ends, as far as that can be determined.
     let end: Int64
 }
 
@@ -52,7 +52,7 @@ struct LogFileReader<D: Disk> {
     private(set) var window: FileWindow<D>
     /// Where the next entry begins.
     private(set) var offset: Int64 = 0
-    /// Of the last whole entry that was looked at.
+    /// The checksum of the last intact entry that was read.
     private(set) var checksum: UInt32 = 0
     private let limit: Int
 
@@ -62,12 +62,12 @@ struct LogFileReader<D: Disk> {
         window = try FileWindow(file, &volume)
     }
 
-    /// Goes on where an entry was found before.
+    /// Continues reading at `offset`, where an earlier read found an entry.
     mutating func resume(at offset: Int64) { self.offset = offset }
 
-    /// Reads the file's header or the next entry. An end is found again and again.
+    /// Reads the next entry, checking the file header first. At the end or at a bad entry the reader does not advance.
     ///
-    /// - Throws: `.corrupt` for an entry whose checksum is right and which is nevertheless no transaction.
+    /// - Throws: `.corrupt` for an entry that has a valid checksum but cannot be decoded.
     mutating func next(_ volume: inout Volume<D>) throws(StorageError) -> LogStep {
         if offset == 0 {
             if let damage = try readHeader(&volume) { return .damage(damage) }
@@ -90,14 +90,14 @@ struct LogFileReader<D: Disk> {
         }
     }
 
-    /// Reads what follows a transaction, as far as it is in memory and there is nothing to say about it.
+    /// Reads into `run` the entries after `last` that are already buffered, intact and consecutively numbered.
     mutating func read(_ run: inout EntryRun, behind last: Zxid, _ recent: inout RecentEntries) {
         offset += Int64(
             run.read(window.buffer, from: Int(offset - window.base), behind: last, maximumEntryBytes: limit, &recent))
     }
 
-    /// Steps over the next entry without decoding it, if it is whole and no later than a transaction.
-    /// - Returns: its zxid; `nil` if something else is next, which ``next(_:)`` will tell.
+    /// Skips the next entry without decoding it, if it is intact and its zxid is at most `last`.
+    /// - Returns: the entry's zxid, or `nil` if nothing was skipped. ``next(_:)`` then reports what follows.
     mutating func skip(through last: Zxid, _ volume: inout Volume<D>) throws(StorageError) -> Zxid? {
         if offset == 0 {
             guard try readHeader(&volume) == nil else { return nil }
@@ -121,10 +121,10 @@ struct LogFileReader<D: Disk> {
         return (try? reader.readInt64()).map(WallTime.init)
     }
 
-    /// Steps over everything that is no later than a transaction, and examines only the last of it.
+    /// Returns the newest transaction at or before `last`, skipping earlier entries without verifying them.
     ///
-    /// What is stepped over is believed to be as long as it says: if it is not, no entry with the right checksum is found
-    /// in the end.
+    /// The lengths of skipped entries are trusted. If one is wrong, the scan does not arrive at an entry with a valid
+    /// checksum.
     mutating func newest(through last: Zxid, _ volume: inout Volume<D>) throws(StorageError) -> Transaction? {
         var newest: (place: Int64, zxid: Zxid)?
         if offset == 0 {
@@ -132,7 +132,7 @@ struct LogFileReader<D: Disk> {
             offset = Int64(LogFormat.headerBytes)
         }
         while let (zxid, end) = try glance(&volume), zxid <= last {
-            // What stands there again, or under a number that is taken, comes later in the file, and not in the history.
+            // An entry that is a duplicate or reuses a zxid comes later in the file but is not newer, so ignore it.
             if newest.map({ zxid > $0.zxid }) ?? true { newest = (offset, zxid) }
             offset = end
         }
@@ -142,7 +142,7 @@ struct LogFileReader<D: Disk> {
         return transaction
     }
 
-    /// Looks at the next entry's zxid and end without examining it; `nil` if there is none.
+    /// Returns the next entry's zxid and end offset without verifying its checksum, or `nil` if there is no entry.
     private mutating func glance(_ volume: inout Volume<D>) throws(StorageError) -> (zxid: Zxid, end: Int64)? {
         let headerBytes = LogFormat.entryHeaderBytes
         guard let header = try window.load(offset, headerBytes, &volume) else { return nil }
@@ -155,7 +155,8 @@ struct LogFileReader<D: Disk> {
         return (zxid, offset + Int64(range.count))
     }
 
-    /// The entry at an offset, if a whole one stands there. Quick to say no.
+    /// Returns the zxid and byte range of the entry at `offset` if it is intact. Most other offsets are rejected
+    /// cheaply, from the header alone.
     mutating func wholeEntry(at offset: Int64, _ volume: inout Volume<D>) throws(StorageError) -> (Zxid, Range<Int64>)?
     {
         guard let header = try window.load(offset, LogFormat.entryHeaderBytes, &volume) else { return nil }
@@ -184,7 +185,7 @@ struct LogFileReader<D: Disk> {
         case damage(LogDamage)
     }
 
-    /// Looks at what stands at an offset, without decoding it.
+    /// Verifies the framing and checksum of the entry at `offset`, without decoding its transaction.
     mutating func entry(at offset: Int64, _ volume: inout Volume<D>) throws(StorageError) -> Entry {
         let headerBytes = LogFormat.entryHeaderBytes
         guard let header = try window.load(offset, headerBytes, &volume) else {
@@ -225,7 +226,7 @@ struct LogFileReader<D: Disk> {
 }
 
 extension LogFormat {
-    /// Checksum and length of an entry; `bytes` holds 12.
+    /// Decodes the checksum and the length from the 12 bytes of an entry header.
     static func entryHeader(_ bytes: Span<UInt8>) -> (checksum: Int64, length: Int32) {
         precondition(bytes.count == entryHeaderBytes, "an entry's header has 12 bytes, not \(bytes.count)")
         // SAFETY: The precondition leaves bytes 0..<8 inside.

@@ -4,10 +4,10 @@ import ConclaveWire
 extension LogFormat {
     /// No transaction is shorter than its header.
     static let minimumTransactionBytes = TransactionCodec.headerBytes
-    /// What a disk writes at once, or not at all.
+    /// The number of bytes that a disk writes atomically.
     static let sectorBytes = 512
-    /// The most that is ever written between two syncs. Whatever stands further behind a damaged entry was written after a
-    /// sync of that entry.
+    /// The most bytes that are written between two syncs. If data follows a bad entry at a greater distance, that entry
+    /// must have been synced.
     static let maximumUnsyncedBytes = 4 << 20
 
     package static let header: [UInt8] = {
@@ -18,17 +18,18 @@ extension LogFormat {
 }
 
 extension Transaction {
-    /// Whether an entry stands under a number that is not its own, behind the transaction that ends the history so far.
+    /// Returns whether this is an error entry that reuses a zxid. `last` is the preceding transaction.
     ///
-    /// Apache's server 3.9 logs a write that it could not decode under the number that it gave out last: that of the
-    /// transaction before, or of the begin of its epoch. Such an entry changes nothing and is no part of the history.
+    /// Apache's server 3.9 logs a write that it cannot decode under the zxid that it assigned last, which belongs to
+    /// the preceding transaction or to the start of the epoch. Such an entry changes nothing and is not part of the
+    /// history.
     func isUnnumbered(behind last: Zxid?) -> Bool {
         guard case .error = change else { return false }
         return header.zxid == last || header.zxid.counter == 0
     }
 
-    /// Whether an entry adds nothing to the history so far: it has no number of its own, or stands there once more, which was
-    /// found to be the same when the store was opened (``RecentEntries``).
+    /// Returns whether this entry adds nothing to the history that ends with `last`, because it reuses a zxid or is a
+    /// duplicate. Recovery has already verified that duplicates are identical (``RecentEntries``).
     func isNoPart(ofHistoryThrough last: Zxid?) -> Bool {
         if let last, header.zxid <= last { return true }
         return isUnnumbered(behind: last)

@@ -3,32 +3,33 @@ import ConclaveWire
 
 /// Reads the history that follows a snapshot from the log files.
 ///
-/// Every file ends in one of four ways: cleanly, with a torn tail, damaged, or it is missing, which shows as a gap before the
-/// next transaction. Only a clean end, and a torn tail of the last file, let the history go on or end there.
+/// A log file can end cleanly, end with a torn write, be corrupt, or be missing, which shows as a gap before the next
+/// transaction. Replay accepts a clean end, and a torn write that has lost no synced transaction.
 struct LogReplay<D: Disk> {
     private let directory: DataDirectory
     private let limit: Int
-    /// The snapshot's zxid; the history begins behind it.
+    /// The snapshot's zxid. Replay starts with the next transaction.
     private let base: Zxid
     /// All logs, oldest first.
     private let files: [Zxid]
 
-    /// The newest transaction seen, also from before the snapshot.
+    /// The newest zxid read so far, including entries that the snapshot already contains.
     private var last: Zxid?
     private(set) var replayed = 0
     private(set) var warnings: [String] = []
     private(set) var torn: TornTail?
-    /// Numbers left out between neighbours in one file.
+    /// The number of places where zxids are skipped between adjacent entries of one file.
     private(set) var skipped = 0
-    /// Entries that were passed over: see ``Transaction/isUnnumbered(behind:)``.
+    /// The number of error entries that were ignored because they reuse a zxid; see
+    /// ``Transaction/isUnnumbered(behind:)``.
     private(set) var unnumbered = 0
-    /// Transactions that stood there once more.
+    /// The number of duplicate entries that were ignored.
     private(set) var repeated = 0
     /// The time of the snapshot's last transaction, if it was among the entries that were skipped.
     private(set) var baseTime: WallTime?
     private var recent = RecentEntries()
     var joints = EpochJoints()
-    /// The parts of files behind the mark: what they hold may never have been synced.
+    /// The byte ranges of the entries after the ``ConfirmedMark``, which may never have been synced.
     private(set) var unconfirmed: [(file: Zxid, range: Range<Int64>)] = []
 
     init(_ directory: DataDirectory, files: [Zxid], base: Zxid, limit: Int) {
@@ -41,14 +42,14 @@ struct LogReplay<D: Disk> {
     /// The newest transaction of the history.
     var end: Zxid { max(base, last ?? base) }
 
-    /// The files that hold what follows the snapshot: the newest one that begins at or before it, and all later ones. Known
-    /// once everything has been read.
+    /// The logs that hold the transactions after the snapshot: the newest log that begins at or before the first such
+    /// transaction, and all later logs. `run` sets this property.
     private(set) var relevant: ArraySlice<Zxid> = []
 
     private func findRelevant(_ volume: inout Volume<D>) throws(StorageError) -> ArraySlice<Zxid> {
         let next = Zxid(rawValue: base.rawValue &+ 1)
         let first = files.lastIndex { $0 <= next } ?? 0
-        // The file may be named after an entry that only bears the number of the transaction before it.
+        // If the file begins with an error entry that reuses a zxid, the real transaction is in the previous file.
         guard first > 0, files[first] == next, try beginsWithError(next, &volume) else { return files[first...] }
         return files[(first - 1)...]
     }
@@ -62,10 +63,10 @@ struct LogReplay<D: Disk> {
         return true
     }
 
-    /// Reads everything.
+    /// Reads all relevant logs.
     /// - Parameters:
-    ///   - confirmed: what the mark says; `nil` if there is none to rely on.
-    ///   - visit: called with the transactions behind the snapshot, in order, some at a time.
+    ///   - confirmed: the highest zxid known to be synced, or `nil` if there is no valid ``ConfirmedMark``.
+    ///   - visit: called with batches of the transactions after the snapshot, in order.
     mutating func run(
         confirmed: Zxid?, _ volume: inout Volume<D>, visit: ([Transaction]) -> Void
     ) throws(StorageError) {
@@ -102,7 +103,7 @@ struct LogReplay<D: Disk> {
                 return try examine(damage, in: reader, before: following, confirmed, &volume)
             case .transaction(let transaction):
                 let zxid = transaction.header.zxid
-                // Nearly all of them are the next in turn, which has to cost little.
+                // Nearly every entry has a new zxid, so this cheap test keeps the special cases off the common path.
                 if zxid <= end || zxid.counter == 0 {
                     if transaction.isUnnumbered(behind: last) {
                         unnumbered += 1
@@ -141,7 +142,7 @@ struct LogReplay<D: Disk> {
         if let last = unconfirmed.last, last.file == file {
             unconfirmed[unconfirmed.count - 1].range = last.range.lowerBound..<entry.upperBound
         } else {
-            // The header of the file came with its first entry.
+            // The file header was written together with the first entry, so it may be unsynced too.
             let start = entry.lowerBound <= Int64(LogFormat.headerBytes) ? 0 : entry.lowerBound
             unconfirmed.append((file, start..<entry.upperBound))
         }
@@ -162,15 +163,15 @@ struct LogReplay<D: Disk> {
         recent.append(zxid, checksum: checksum)
     }
 
-    /// Zxids grow; from the snapshot on without a gap.
+    /// Checks that zxids increase, and that they have no gap after the snapshot.
     ///
-    /// Older gaps do not matter: a server that was sent a snapshot has one where its own history stopped. Nor do numbers left
-    /// out between two neighbours in one file, where nothing can have been lost: the reference uses a zxid up without a
-    /// record when it fails to decode a multi (observed).
+    /// Gaps before the snapshot are normal: a server that received a snapshot has one where its own log stopped. Zxids
+    /// skipped between adjacent entries of one file are allowed too, because nothing can have been lost there. Apache's
+    /// server has been observed to consume a zxid without logging it when it fails to decode a multi.
     private mutating func check(
         _ zxid: Zxid, in path: String, at offset: Int64, isFirst: Bool
     ) throws(StorageError) {
-        // What the snapshot contains may be there twice: see ``Transaction/isUnnumbered(behind:)``.
+        // A zxid that the snapshot covers may occur twice; see ``Transaction/isUnnumbered(behind:)``.
         if let last, zxid < last || zxid == last && zxid > base {
             throw StorageError(
                 .corrupt, file: path, offset: offset,
@@ -207,8 +208,8 @@ struct LogReplay<D: Disk> {
             }
             return
         }
-        // Whoever wrote the next log had found this one to end here. If it goes on with the next number, nothing can be
-        // missing; if it begins a new epoch, the damage itself must show that it was never synced.
+        // The server that wrote the next log may have treated this point as the end. If the next log continues with the
+        // next zxid, nothing is missing. If it begins a new epoch, the bad entry must look like a torn write.
         let goesOn = following.rawValue == end.rawValue &+ 1
         var isPassable = goesOn
         if !goesOn, end.isFollowed(by: following) { isPassable = try inspector.isTornWithoutMark(damage, &volume) }
@@ -222,10 +223,10 @@ struct LogReplay<D: Disk> {
     }
 }
 
-/// Makes the end of the history clean again.
+/// Removes the remains of an interrupted write from the end of the log.
 enum TornTailRepair {
-    /// Cuts a torn tail off, such that the reference reads the folder too, and removes files in which nothing is left: the
-    /// next transaction needs their name.
+    /// Truncates a torn write, so that Apache's server can read the folder too. Also removes logs without entries,
+    /// because the next log may need the same file name.
     static func clean<D: Disk>(
         _ torn: TornTail?, end: Zxid, in directory: DataDirectory, _ volume: inout Volume<D>
     ) throws(StorageError) {
@@ -236,7 +237,7 @@ enum TornTailRepair {
             try volume.synchronize(file)
         }
         for name in try directory.logFiles(&volume).reversed() {
-            // A log is named after its first transaction, so later ones have none.
+            // A log is named after its first transaction, so a log whose name is later than `end` has no entries.
             let isEmptied = torn.map { !$0.keepsEntries && $0.file == directory.logPath(name) } ?? false
             guard name > end || isEmptied else { continue }
             try volume.remove(directory.logPath(name))

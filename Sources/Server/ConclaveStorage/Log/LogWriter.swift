@@ -3,15 +3,15 @@ import ConclaveWire
 
 /// Appends batches to the newest log file and begins new ones.
 ///
-/// The bytes behind the last entry are zeros, and never were anything else. Recovery relies on it: a lost write shows as a
-/// sector of zeros.
+/// The bytes after the last entry have only ever been zeros. Recovery relies on this, because it makes a lost write
+/// appear as a sector of zeros.
 struct LogWriter<D: Disk> {
     private struct Open {
         let file: D.File
         var position: Int64
-        /// What the file has been grown to.
+        /// The size to which the file has been preallocated.
         var reserved: Int64
-        /// How far zeros have been written ahead.
+        /// The offset up to which the file has been filled with zeros in advance.
         var zeroed: Int64 = 0
     }
 
@@ -21,15 +21,16 @@ struct LogWriter<D: Disk> {
     private let forceSync: Bool
     private let zeroedBytes: Int64
     private var current: Open?
-    /// Folders with changed names, which are synced at the same time as the next batch.
+    /// Folders in which files were created or renamed. They are synced concurrently with the next batch.
     private var changedFolders: [String] = []
     /// The moving average of the batches' sizes.
     private var usualBytes = 0
 
-    /// Above this it costs more to write everything twice than a sync gains.
+    /// The average batch size above which zero-filling stops, because writing every byte twice then costs more than the
+    /// faster sync saves.
     private static var smallBatchBytes: Int { 32 << 10 }
-    /// The system keeps what is written in one call as one piece, and looks through all of it at every sync. But each piece costs
-    /// an allocation in the kernel, and more than its bytes.
+    /// The size of each write of zeros. The kernel caches the bytes of one write as one unit and scans the entire unit
+    /// at every sync, which favours small writes. But each unit costs a kernel allocation, which favours large writes.
     private var pieceBytes: Int64 { max(1, zeroedBytes / 8 / 4_096) * 4_096 }
 
     init(_ directory: DataDirectory, _ options: StorageOptions) {
@@ -40,7 +41,7 @@ struct LogWriter<D: Disk> {
         zeroedBytes = options.forceSync ? Int64(options.zeroedBytes) : 0
     }
 
-    /// Writes a batch and syncs it; when this returns it survives whatever comes.
+    /// Writes a batch and syncs it. The batch is durable on return, unless `forceSync` is off.
     mutating func append(_ batch: borrowing LogBatch, _ volume: inout Volume<D>) throws(StorageError) {
         // The name of a new log must be durable before a write is acknowledged, or the entries vanish with it.
         if current == nil { synchronizeWithNextBatch(directory.logs) }
@@ -67,7 +68,7 @@ struct LogWriter<D: Disk> {
         if !changedFolders.contains(folder) { changedFolders.append(folder) }
     }
 
-    /// Syncs the folders that wait for a batch, when no further batch will come.
+    /// Syncs the changed folders now. Call it when no further batch will be appended.
     mutating func synchronizeFolders(_ volume: inout Volume<D>) throws(StorageError) {
         for folder in exchange(&changedFolders, with: []) { try volume.synchronizeDirectory(folder) }
     }
@@ -79,7 +80,7 @@ struct LogWriter<D: Disk> {
 
     /// Ends the current file; the next batch begins a new one.
     ///
-    /// Gives the unused part of the file back to the disk. If a crash undoes that, the zeros are still a proper end.
+    /// Truncates the unused preallocated space. If a crash undoes the truncation, the zeros are still a valid end.
     mutating func roll(_ volume: inout Volume<D>) throws(StorageError) {
         guard let open = current else { return }
         current = nil
@@ -87,7 +88,7 @@ struct LogWriter<D: Disk> {
         if open.reserved > open.position { try volume.truncate(open.file, to: open.position) }
     }
 
-    /// Closes the current file as it is.
+    /// Closes the current file without truncating it.
     mutating func letGo(_ volume: inout Volume<D>) {
         if let current { volume.close(current.file) }
         current = nil
@@ -107,10 +108,11 @@ struct LogWriter<D: Disk> {
         return open
     }
 
-    /// Overwriting zeros is cheaper to sync than filling space that is only reserved: the file system has nothing to note.
+    /// Fills the space ahead with zeros. Overwriting zeros is cheaper to sync than writing to space that is only
+    /// preallocated, because the file system has no metadata to update.
     private func writeZeros(_ open: inout Open, _ volume: inout Volume<D>) throws(StorageError) {
         guard zeroedBytes > 0, open.position >= open.zeroed, open.position < open.reserved else { return }
-        // A disk that is nearly full may have reserved nothing.
+        // Check the real size, because preallocation may have done nothing on a nearly full disk.
         let end = min(open.position + zeroedBytes, try volume.size(of: open.file))
         let zeros = [UInt8](repeating: 0, count: Int(pieceBytes))
         open.zeroed = open.position
@@ -121,8 +123,8 @@ struct LogWriter<D: Disk> {
         }
     }
 
-    /// Grows the file in steps, so that most writes find their room taken already. As the reference: when less than 4 KiB
-    /// would be left.
+    /// Preallocates the file in large steps, so that most writes need not grow it. Like Apache's server, it takes the
+    /// next step when less than 4 KiB would be left.
     private func reserve(_ end: Int64, _ open: inout Open, _ volume: inout Volume<D>) throws(StorageError) {
         guard preallocateBytes > 0, end + 4096 > open.reserved else { return }
         let steps = (end + 4096 + preallocateBytes - 1) / preallocateBytes

@@ -1,15 +1,16 @@
 import ConclaveCore
 
-/// The newest entries of a history that is read, such that one that stands there again is known.
+/// Remembers the most recently replayed log entries in order to recognise duplicates.
 ///
-/// Apache's server 3.8 that catches up under load can log a range of transactions twice (ZOOKEEPER-4643), and starts with such a
-/// log. What it has not yet flushed then is far less than what is remembered here.
+/// Apache's server 3.8 can log a range of transactions twice when it catches up under load (ZOOKEEPER-4643), and it
+/// accepts such a log at startup. The range consists of transactions that it had not yet flushed, which are far fewer
+/// than `capacity`.
 struct RecentEntries {
     private static let capacity = 100_000
 
     private var entries: [(zxid: Zxid, checksum: UInt32)] = []
 
-    /// Transactions have to be told in their order.
+    /// Remembers an entry. Entries must be appended in zxid order.
     mutating func append(_ zxid: Zxid, checksum: UInt32) {
         if entries.count == 2 * Self.capacity { entries.removeFirst(Self.capacity) }
         entries.append((zxid, checksum))

@@ -1,18 +1,18 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Proof that the bytes from an offset of the last log file onward were never synced, so that nobody was promised anything
-/// about them. Only ``TailInspector`` makes one, and only with one can a log be cut during recovery.
+/// Proof that the end of the last log was never synced, and so was never acknowledged. Only ``TailInspector`` can
+/// create this value, and recovery needs it to truncate a log.
 package struct TornTail: Equatable, Sendable {
     /// The path of the log.
     package let file: String
-    /// What stays: everything before this byte.
+    /// The offset at which the log is truncated.
     package let offset: Int64
-    /// How many bytes behind it were not zero.
+    /// The number of bytes from `offset` through the last non-zero byte.
     package let droppedBytes: Int64
-    /// What was found, for people.
+    /// A description of the bad entry, for the operator.
     package let reason: String
-    /// Whether whole entries stand before the offset; otherwise the file has no use.
+    /// Whether intact entries precede `offset`. If none do, the file can be removed.
     let keepsEntries: Bool
 
     fileprivate init(file: String, damage: LogDamage, end: Int64, keepsEntries: Bool) {
@@ -24,19 +24,19 @@ package struct TornTail: Equatable, Sendable {
     }
 }
 
-/// Tells a torn write from damage to what was synced.
+/// Distinguishes a torn write from the corruption of synced data.
 ///
-/// A write that was lost in part leaves whole sectors as they were before: zeros, since logs are never written twice at
-/// the same place, or the file ends early. And it can only be the last write. So a tail is torn if
+/// Only the last write can be torn. It leaves the file too short, or leaves entire sectors unchanged. Those sectors are
+/// zeros, because entries are never overwritten. A tail therefore counts as torn if
 ///
-/// 1. nothing that was confirmed as synced is missing (``ConfirmedMark``),
-/// 2. a sector of the damaged entry is all zeros to its end, or the file ends inside the entry,
-/// 3. no single flipped bit explains the damage, and
-/// 4. no whole entry follows; or, in logs with a mark, none further away than one write reaches.
+/// 1. no transaction that the ``ConfirmedMark`` reports as synced is missing,
+/// 2. a sector of the bad entry is all zeros to its end, or the file ends inside the entry,
+/// 3. no single flipped bit explains the bad entry, and
+/// 4. no intact entry follows; or, if there is a mark, everything that follows fits into one unsynced write.
 ///
-/// Everything else is damage.
+/// Anything else is corruption.
 ///
-/// Source: the all-zero-sector rule is that of etcd's log; the rest is in the storage rules of the project.
+/// Source: the all-zero-sector rule comes from etcd's write-ahead log. This module's README lists the other rules.
 struct TailInspector<D: Disk> {
     private var reader: LogFileReader<D>
     private let limit: Int
@@ -54,8 +54,8 @@ struct TailInspector<D: Disk> {
         case corrupt(StorageError)
     }
 
-    /// Judges the end of the last log.
-    /// - Parameter confirmed: what the mark says; `nil` if there is none to rely on.
+    /// Classifies a bad entry in the last log as a torn write or as corruption.
+    /// - Parameter confirmed: the highest zxid known to be synced, or `nil` if there is no valid ``ConfirmedMark``.
     mutating func judge(
         _ damage: LogDamage, confirmed: Zxid?, _ volume: inout Volume<D>
     ) throws(StorageError) -> Verdict {
@@ -84,8 +84,8 @@ struct TailInspector<D: Disk> {
                 keepsEntries: damage.offset > Int64(LogFormat.headerBytes)))
     }
 
-    /// Whether damage at the end of a log that is not the last one may be passed over: the next log begins a new epoch,
-    /// so nothing tells whether something is missing, except the look of the damage itself.
+    /// Returns whether a bad entry in an older log looks like a torn write. This is the only evidence available when
+    /// the next log begins a new epoch, because the zxids then cannot reveal a gap.
     mutating func isTornWithoutMark(_ damage: LogDamage, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
         guard case .torn = try judge(damage, confirmed: nil, &volume) else { return false }
         return true
@@ -104,7 +104,7 @@ struct TailInspector<D: Disk> {
         return try window.endOfNonZero(in: damage.offset..<window.size, &volume)
     }
 
-    /// Whether part of the damaged entry looks as it did before it was written.
+    /// Returns whether part of the bad entry never reached the disk: the file ends early, or a sector is still zero.
     private mutating func isUnwritten(
         _ damage: LogDamage, _ volume: inout Volume<D>
     ) throws(StorageError) -> Bool {
@@ -114,7 +114,7 @@ struct TailInspector<D: Disk> {
         var start = damage.offset
         while start < damage.end {
             let end = min((start / sector + 1) * sector, window.size)
-            // The first four bytes of an entry are zero anyway.
+            // The first four bytes of every entry are zero, so zeros there prove nothing.
             let isTelling = start > damage.offset || end - start > 4
             if isTelling, try window.firstNonZero(in: start..<end, &volume) == nil { return true }
             start = end
@@ -122,7 +122,7 @@ struct TailInspector<D: Disk> {
         return false
     }
 
-    /// Looks for a whole entry that belongs to the history, at every byte.
+    /// Tries every offset after the bad entry and returns the first that holds an intact entry newer than `last`.
     private mutating func firstEntry(
         behind damage: LogDamage, before end: Int64, _ volume: inout Volume<D>
     ) throws(StorageError) -> Int64? {
@@ -143,7 +143,7 @@ struct TailInspector<D: Disk> {
                 // The eight bytes are there, so reading them cannot fail.
                 var number = ByteReader(window.buffer, in: (start + zxidOffset)..<(start + zxidOffset + 8))
                 guard let zxid = try? number.readInt64(), Zxid(rawValue: zxid) > last else { continue }
-                // The reader has a window of its own, this one stays where it is.
+                // The reader has its own buffer, so this call does not invalidate `window` or `piece`.
                 if case .transaction = try reader.entry(at: offset + Int64(index), &volume) {
                     return offset + Int64(index)
                 }
@@ -155,7 +155,7 @@ struct TailInspector<D: Disk> {
 
     // MARK: Flipped bits
 
-    /// Whether the entry would be whole if one bit were different: no lost write looks like that.
+    /// Returns whether flipping one bit would make the entry valid, which indicates corruption and not a torn write.
     private mutating func isSingleFlippedBit(
         _ damage: LogDamage, _ volume: inout Volume<D>
     ) throws(StorageError) -> Bool {

@@ -1,4 +1,4 @@
-/// Bits from bytes, the lowest first.
+/// Reads bits from an array of bytes, least significant bit first.
 struct BitInput {
     var bytes: [UInt8] = []
     private var next = 0
@@ -8,7 +8,7 @@ struct BitInput {
     /// Nothing but the padding of the last byte is left.
     var isAtEnd: Bool { next == bytes.count && count < 8 }
 
-    /// Up to 32 bits; `nil` if there are fewer.
+    /// Consumes and returns `wanted` bits, at most 32. Returns `nil` if too few are left.
     mutating func take(_ wanted: Int) -> UInt32? {
         guard fill(wanted) else { return nil }
         let value = UInt32(truncatingIfNeeded: bits & (1 << UInt64(wanted) - 1))
@@ -16,7 +16,7 @@ struct BitInput {
         return value
     }
 
-    /// Makes `wanted` bits visible, if there are so many.
+    /// Loads at least `wanted` bits into the bit buffer. Returns `false` if the input ends first.
     mutating func fill(_ wanted: Int) -> Bool {
         while count < wanted {
             guard next < bytes.count else { return false }
@@ -27,7 +27,7 @@ struct BitInput {
         return true
     }
 
-    /// The next bits without taking them; those that are not there are zero.
+    /// The buffered bits, which are not consumed by reading them. Bits beyond `visibleCount` are zero.
     var visible: UInt64 { bits }
     var visibleCount: Int { count }
 
@@ -38,7 +38,7 @@ struct BitInput {
 
     mutating func alignToByte() { drop(count & 7) }
 
-    /// The bytes not yet looked at; the bits already looked at stay.
+    /// Removes and returns the bytes that are not yet in the bit buffer. The buffered bits are kept.
     mutating func takeRest() -> [UInt8] {
         defer {
             bytes = []
@@ -48,11 +48,12 @@ struct BitInput {
     }
 }
 
-/// A canonical prefix code of at most 15 bits: short codes by table, long ones by counting.
+/// Decodes a canonical prefix code of at most 15 bits. Short codes use a lookup table; longer ones are decoded bit by
+/// bit.
 struct HuffmanCode {
     private static let fastBits = 9
 
-    /// By the next 9 bits: symbol << 4 | length, or 0 for longer codes.
+    /// The lookup table, indexed by the next 9 bits. An entry is `symbol << 4 | length`, or 0 for a longer code.
     private var fast: [UInt16]
     /// How many codes there are of each length.
     private var counts: [Int]
@@ -68,7 +69,7 @@ struct HuffmanCode {
         do { return try HuffmanCode(lengths) } catch { preconditionFailure("the fixed codes are complete") }
     }
 
-    /// - Parameter lengths: of each symbol's code; 0 for symbols that do not occur.
+    /// - Parameter lengths: the length in bits of each symbol's code, or 0 for a symbol that does not occur.
     init(_ lengths: [UInt8]) throws(UnpackError) {
         counts = [Int](repeating: 0, count: 16)
         for length in lengths { counts[Int(length)] += 1 }
@@ -92,7 +93,7 @@ struct HuffmanCode {
             offsets[length] += 1
             defer { codes[length] += 1 }
             guard length <= Self.fastBits else { continue }
-            // Codes are sent from the highest bit down.
+            // Codes are stored with their most significant bit first, so the table index is the reversed code.
             var reversed = 0
             for bit in 0..<length where codes[length] & (1 << bit) != 0 { reversed |= 1 << (length - 1 - bit) }
             for index in stride(from: reversed, to: fast.count, by: 1 << length) {

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// Unpacks a gzip stream piece by piece, with a window of 32 KiB and nothing else kept.
+/// Decompresses a gzip stream incrementally, keeping only a window of 32 KiB.
 ///
-/// Source: RFC 1951 (DEFLATE) and RFC 1952 (gzip), one member.
+/// Source: RFC 1951 (DEFLATE) and RFC 1952 (gzip). Only streams with a single gzip member are supported.
 package struct Inflater {
     private enum State {
         case header
@@ -36,7 +36,7 @@ package struct Inflater {
         let start = output.count
         defer { sum.update(output.span.extracting(start..<output.count)) }
         while output.count - start < limit {
-            // A step that runs out of input is undone and taken again with more.
+            // A step that runs out of input is undone, and is repeated when more input has arrived.
             let before = input
             guard try step(&output, start) else {
                 input = before
@@ -91,7 +91,7 @@ package struct Inflater {
             guard let count = input.take(16) else { return false }
             for _ in 0..<count { guard input.take(8) != nil else { return false } }
         }
-        // Name and comment end with a zero.
+        // Skip the optional file name and comment, which are zero-terminated.
         for flag in [UInt32(8), 16] where flags & flag != 0 {
             repeat { guard let byte = input.take(8) else { return false }; if byte == 0 { break } } while true
         }
@@ -169,7 +169,7 @@ package struct Inflater {
         8193, 12289, 16385, 24577,
     ]
 
-    /// One literal or one match.
+    /// Decodes one literal, back-reference or end-of-block symbol.
     private mutating func readSymbols(_ output: inout [UInt8]) throws(UnpackError) -> Bool {
         guard let symbol = try literals.next(&input) else { return false }
         if symbol < 256 {

@@ -1,27 +1,27 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The nodes of a snapshot that lie whole in a buffer.
+/// Decodes the snapshot nodes that are completely contained in a buffer.
 ///
-/// Apart from the reader of the file because this is the loop that a start spends its time in: it knows nothing of disks, so
-/// that the compiler makes one quick loop of it.
+/// Startup spends most of its time in this loop. It is separate from ``SnapshotReader`` and not generic over the disk,
+/// so that the compiler can optimise it well.
 enum NodeRun {
     /// Why a run ended.
     enum End {
-        /// The mark behind the last node has been read.
+        /// The terminator after the last node has been read.
         case allRead
-        /// So many bytes from the end of the run on are needed to go on.
+        /// The next node is incomplete. At least this many bytes, counted from its start, are needed.
         case needs(Int)
-        /// The target could not place the node at the end of the run.
+        /// The target rejected the next node, because it has no parent or is a duplicate.
         case unplaced(path: Range<Int>)
         case malformed(DecodingError)
-        /// As many bytes have been read as were asked for.
+        /// `limitBytes` bytes have been read.
         case limit
     }
 
     /// - Parameters:
     ///   - start: where in the buffer the first node begins.
-    ///   - limitBytes: after so many bytes the run ends.
+    ///   - limitBytes: the run ends once it has consumed this many bytes.
     static func read(
         _ buffer: [UInt8], from start: Int, limitBytes: Int, maximumFieldBytes: Int,
         into target: inout some RecoveryTarget

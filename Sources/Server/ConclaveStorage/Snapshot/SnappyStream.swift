@@ -10,12 +10,12 @@ import ConclaveCore
 struct SnappyStream {
     static let magic: [UInt8] = [0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0]
     private static let headerBytes = 16
-    /// The reference writes blocks of 32 KiB.
+    /// The largest compressed block that is accepted. Apache's server writes blocks of 32 KiB.
     private static let blockLimit = 1 << 20
 
     private var hasHeader = false
 
-    /// Unpacks the whole blocks that are there.
+    /// Decompresses all complete blocks in `packed` and removes them from it.
     /// - Returns: whether the stream may end here.
     mutating func unpack(_ packed: inout [UInt8], into output: inout [UInt8]) throws(UnpackError) -> Bool {
         var position = 0
@@ -23,7 +23,7 @@ struct SnappyStream {
         if !hasHeader {
             guard packed.count >= Self.headerBytes else { return false }
             guard Array(packed[..<8]) == Self.magic else { throw UnpackError("expected the header of a snappy stream") }
-            // The bytes are there, here and below, so reading them cannot fail.
+            // The length is checked before this read and the one in the loop below, so neither can fail.
             var reader = ByteReader(packed, in: 8..<16)
             guard let version = try? reader.readInt32(), let compatible = try? reader.readInt32(), version >= 1,
                 compatible <= 1
@@ -53,7 +53,7 @@ struct SnappyStream {
             defer { position += 1 }
             return Int(block[position])
         }
-        /// Little-endian.
+        /// Reads a little-endian integer of the given number of bytes.
         func number(_ bytes: Int) throws(UnpackError) -> Int {
             var value = 0
             for index in 0..<bytes { value |= try byte() << (8 * index) }

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A state that can be written as a snapshot. A copy starts where the original stands.
+/// A source of snapshot contents. A copy of the value continues from the same position as the original.
 package protocol SnapshotBody {
     var digest: SnapshotDigest { get }
     /// The next encoded sessions, access control lists or nodes; `nil` after the last.
@@ -9,8 +9,8 @@ package protocol SnapshotBody {
 }
 
 extension Volume {
-    /// Writes a snapshot under any name, synced and read back.
-    /// - Returns: about how many bytes it has.
+    /// Writes a snapshot to `path`, syncs it, and verifies it by reading it back.
+    /// - Returns: the approximate size of the snapshot in bytes.
     package mutating func write(_ body: some SnapshotBody, to path: String) throws(StorageError) -> Int64 {
         var body = body
         let folder = PathText.parent(of: path)

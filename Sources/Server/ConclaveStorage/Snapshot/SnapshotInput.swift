@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The uncompressed bytes of a snapshot file as a stream: bounded memory, checksummed as it is consumed.
+/// Streams the uncompressed bytes of a snapshot file in bounded memory, and checksums them as they are consumed.
 struct SnapshotInput<D: Disk> {
     private enum Packing {
         case none
@@ -10,7 +10,7 @@ struct SnapshotInput<D: Disk> {
     }
 
     let path: String
-    /// Where in the uncompressed stream the next byte stands.
+    /// The offset of the next byte in the uncompressed stream.
     var offset: Int64 { dropped + Int64(position) }
     /// Bytes that were read and not consumed begin at `position`.
     private(set) var buffer: [UInt8] = []
@@ -24,11 +24,11 @@ struct SnapshotInput<D: Disk> {
     /// How many bytes were consumed and dropped from the buffer.
     private var dropped: Int64 = 0
     private var sum = Adler32()
-    /// What of the buffer the sum covers.
+    /// The number of bytes at the start of the buffer that the checksum already covers.
     private var summed = 0
 
     private static var pieceBytes: Int { 256 << 10 }
-    /// What is kept of packed bytes; more than the largest unit of any packing.
+    /// The limit on buffered compressed bytes. It exceeds the largest unit that a decompressor needs at once.
     private static var packedBytes: Int { 2 << 20 }
 
     init(_ file: D.File, path: String, compression: SnapshotCompression) {
@@ -43,7 +43,7 @@ struct SnapshotInput<D: Disk> {
     }
 
     /// Brings at least `count` unconsumed bytes into the buffer.
-    /// - Returns: false if the stream ends before.
+    /// - Returns: `false` if the stream ends first.
     mutating func need(_ count: Int, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
         while buffer.count - position < count {
             guard try more(&volume) else { return false }
@@ -72,7 +72,7 @@ struct SnapshotInput<D: Disk> {
         StorageError(.corrupt, file: path, offset: offset, message)
     }
 
-    /// Appends more bytes to the buffer; false at the end.
+    /// Appends more bytes to the buffer. Returns `false` at the end of the stream.
     private mutating func more(_ volume: inout Volume<D>) throws(StorageError) -> Bool {
         compact()
         let before = buffer.count
@@ -100,8 +100,8 @@ struct SnapshotInput<D: Disk> {
         return true
     }
 
-    /// Unpacks what is there.
-    /// - Returns: whether the packed data may end here.
+    /// Decompresses the buffered input.
+    /// - Returns: whether the compressed stream may validly end here.
     private mutating func unpack() throws(UnpackError) -> Bool {
         switch packing {
         case .none: return true
@@ -116,7 +116,7 @@ struct SnapshotInput<D: Disk> {
         }
     }
 
-    /// Drops what was consumed, once that is the larger part.
+    /// Drops the consumed bytes once they make up more than half of the buffer.
     private mutating func compact() {
         guard position > buffer.count / 2 else { return }
         _ = checksum()

@@ -1,25 +1,26 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Reads one snapshot file, part by part, in bounded memory, and checks its seals.
+/// Reads one snapshot file incrementally in bounded memory, and verifies its checksums (seals).
 ///
-/// The target has been given garbage if this throws; it is told to begin anew when another snapshot is tried.
+/// If reading throws, the target may hold invalid data. Loading another snapshot resets the target.
 struct SnapshotReader<D: Disk> {
     private var input: SnapshotInput<D>
     private let name: SnapshotName
     private let limit: Int
     private var nodeCount = 0
 
-    /// What a whole snapshot says about itself.
+    /// The metadata of a snapshot that was read successfully.
     struct Summary {
         let zxid: Zxid
-        /// As recorded, also where there is nothing to compare it with.
+        /// The digest as stored in the file, even if it is a placeholder that cannot be compared with the tree.
         let digest: SnapshotDigest?
         let nodes: Int
 
         /// No transaction later than this is in the snapshot.
         ///
-        /// The reference's snapshots are written while the tree changes; the digest says how far it had come.
+        /// Apache's server writes snapshots while the tree changes, so they can contain transactions later than their
+        /// name says. The digest's zxid is the upper bound.
         var newest: Zxid { max(zxid, digest?.zxid ?? zxid) }
     }
 
@@ -42,7 +43,7 @@ struct SnapshotReader<D: Disk> {
         return try reader.load(into: &target, &volume)
     }
 
-    /// Reads a file and keeps nothing.
+    /// Reads a snapshot only to verify it.
     static func verify(
         _ name: SnapshotName, path: String, limit: Int, _ volume: inout Volume<D>
     ) throws(StorageError) -> Summary {
@@ -53,7 +54,7 @@ struct SnapshotReader<D: Disk> {
         return try reader.load(into: &target, &volume)
     }
 
-    /// Reads the whole file, once.
+    /// Reads the entire file. Call it only once for each reader.
     mutating func load(
         into target: inout some RecoveryTarget, _ volume: inout Volume<D>
     ) throws(StorageError) -> Summary {
@@ -80,8 +81,8 @@ struct SnapshotReader<D: Disk> {
         }
     }
 
-    /// Reads nodes until about so many bytes have been read.
-    /// - Returns: whether all have been read.
+    /// Reads about `limitBytes` bytes of nodes.
+    /// - Returns: whether all nodes have been read.
     mutating func nodes(
         into target: inout some RecoveryTarget, limitBytes: Int, _ volume: inout Volume<D>
     ) throws(StorageError) -> Bool {
@@ -104,12 +105,12 @@ struct SnapshotReader<D: Disk> {
         }
     }
 
-    /// Reads seals and digest.
+    /// Reads the checksums and the digest at the end of the file.
     mutating func end(
         into target: inout some RecoveryTarget, _ volume: inout Volume<D>
     ) throws(StorageError) -> Summary {
         let summary = Summary(zxid: name.zxid, digest: try tail(&volume), nodes: nodeCount)
-        // A zxid of 0, or one before the file's, means that no digest was taken.
+        // A digest whose zxid is 0 or older than the snapshot is a placeholder.
         let comparable = summary.digest.flatMap { $0.zxid > .zero && $0.zxid >= name.zxid ? $0 : nil }
         target.endSnapshot(zxid: name.zxid, digest: comparable.map { (zxid: $0.zxid, digest: $0.digest) })
         return summary
@@ -130,7 +131,8 @@ struct SnapshotReader<D: Disk> {
     }
 
     private mutating func aclEntry(_ volume: inout Volume<D>) throws(StorageError) -> SnapshotACL {
-        // An entry says only piece by piece how long it is: key, count, then permissions and two strings each.
+        // An entry has no length prefix, so add up its fields: a key, a count, and then the permissions and two strings
+        // for each ACL.
         var length = 12
         for _ in 0..<(try int(at: 8, &volume)) {
             length += 4
@@ -144,7 +146,7 @@ struct SnapshotReader<D: Disk> {
         }
     }
 
-    /// A length that stands some bytes ahead; null counts as 0.
+    /// Peeks at the 32-bit length that is `distance` bytes ahead. The null length, -1, is returned as 0.
     private mutating func int(at distance: Int, _ volume: inout Volume<D>) throws(StorageError) -> Int32 {
         try need(distance + 4, &volume)
         let start = input.position + distance
@@ -154,7 +156,8 @@ struct SnapshotReader<D: Disk> {
         return max(0, value)
     }
 
-    /// Seals and digest. Old releases end after the first seal; releases from 3.9 have a third part.
+    /// Reads the checksums and the digest. Files from old Apache releases end after the first checksum, and files from
+    /// 3.9 onward can have a third section.
     private mutating func tail(_ volume: inout Volume<D>) throws(StorageError) -> SnapshotDigest? {
         try seal(&volume)
         guard try input.need(1, &volume) else { return nil }

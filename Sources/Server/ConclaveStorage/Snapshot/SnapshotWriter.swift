@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Writes one snapshot beside the others; it appears under its name when it is whole, synced and read back.
+/// Writes a snapshot to a temporary file, which is renamed once it is complete, synced and verified.
 ///
-/// The steps are small, because the log shares the disk: no call writes more than it is given plus one sync, and syncs are never
-/// far apart.
+/// The log shares the disk, so the work is done in small steps: a call writes only the bytes that it is given, and the
+/// file is synced frequently.
 struct SnapshotWriter<D: Disk> {
     let zxid: Zxid
     let temporaryPath: String
@@ -14,7 +14,7 @@ struct SnapshotWriter<D: Disk> {
     private var unsynced = 0
     private var sum = Adler32()
 
-    /// After so many bytes the file is synced, so that no sync of the log waits behind much.
+    /// The file is synced after this many bytes, so that a sync of the log never waits for much snapshot data.
     private static var syncEveryBytes: Int { 1 << 20 }
 
     /// Makes the file and writes its header.
@@ -41,7 +41,7 @@ struct SnapshotWriter<D: Disk> {
         }
     }
 
-    /// Writes terminator, seals and digest, and syncs. Nothing can be written afterwards.
+    /// Writes the terminator, the checksums and the digest, and then syncs and closes the file.
     mutating func seal(digest: SnapshotDigest?, _ volume: inout Volume<D>) throws(StorageError) {
         var tail = ByteWriter()
         SnapshotCodec.writeTerminator(into: &tail)
@@ -59,23 +59,24 @@ struct SnapshotWriter<D: Disk> {
         volume.close(file)
     }
 
-    /// Gives the sealed file its name.
+    /// Durably renames the finished file to its final name.
     func publish(_ volume: inout Volume<D>) throws(StorageError) {
         try volume.rename(temporaryPath, to: directory.snapshotPath(FileName.snapshot(zxid)))
         try volume.synchronizeDirectory(directory.snapshots)
     }
 
-    /// Gives up and leaves nothing behind.
+    /// Closes and deletes the temporary file.
     func abandon(_ volume: inout Volume<D>) throws(StorageError) {
         letGo(&volume)
         try volume.remove(temporaryPath)
     }
 
-    /// Closes the file as it is.
+    /// Closes the temporary file without deleting it.
     func letGo(_ volume: inout Volume<D>) { volume.close(file) }
 }
 
-/// Reads a sealed snapshot back, piece by piece, before it is published: what cannot be loaded must not replace what can.
+/// Reads a finished snapshot back incrementally before it is published, so that an unreadable snapshot never replaces a
+/// good one.
 struct SnapshotCheck<D: Disk> {
     let writer: SnapshotWriter<D>
     private let file: D.File
@@ -89,8 +90,8 @@ struct SnapshotCheck<D: Disk> {
         reader = SnapshotReader(file, name, path: writer.temporaryPath, limit: limit)
     }
 
-    /// Reads about so many bytes more.
-    /// - Returns: whether the whole file has been read, and is sound.
+    /// Verifies about `limitBytes` more bytes.
+    /// - Returns: whether the entire file has now been verified.
     mutating func advance(limitBytes: Int, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
         var target = NoTarget()
         if !hasBegun {
@@ -103,20 +104,20 @@ struct SnapshotCheck<D: Disk> {
         return true
     }
 
-    /// Gives up and leaves nothing behind.
+    /// Closes and deletes the temporary file.
     func abandon(_ volume: inout Volume<D>) throws(StorageError) {
         letGo(&volume)
         try volume.remove(writer.temporaryPath)
     }
 
-    /// Closes the file as it is.
+    /// Closes the temporary file without deleting it.
     func letGo(_ volume: inout Volume<D>) { volume.close(file) }
 }
 
 /// The snapshot that a new database begins with.
 enum EmptySnapshot {
-    /// Sessions, access control lists and nodes: the built-in ones. The configuration node may be read by everybody and
-    /// changed by nobody; its list's version is -1, as the reference leaves it.
+    /// The encoded contents: no sessions, and only the built-in nodes. As in Apache's server, `/zookeeper/config` is
+    /// read-only for all clients and has the ACL version -1.
     static var body: [UInt8] {
         var writer = ByteWriter()
         SnapshotCodec.writeSessions([], into: &writer)
@@ -135,6 +136,6 @@ enum EmptySnapshot {
         return writer.bytes
     }
 
-    /// No digest has been taken of a tree without a transaction.
+    /// A placeholder, because no digest is recorded before the first transaction.
     static let digest = SnapshotDigest(zxid: .zero, digest: TreeDigest(value: 0))
 }

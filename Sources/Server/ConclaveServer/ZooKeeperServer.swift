@@ -7,12 +7,12 @@ import Synchronization
 
 /// A server that speaks the ZooKeeper protocol, inside this process.
 ///
-/// Started with one call and stopped with one; several can run in one process, each with its own event loop thread and its own
-/// storage thread. It listens on loopback unless the configuration says otherwise, and keeps its data in Apache ZooKeeper 3.8's
-/// file formats. Every acknowledged write is on the disk.
+/// Several servers can run in one process, each with its own event loop and storage threads. A server listens on
+/// loopback unless it is configured otherwise, and stores its data in Apache ZooKeeper 3.8's file formats. Every
+/// acknowledged write is on disk.
 ///
-/// After an error of the disk the server ends itself, because nothing that it could promise would be true any more:
-/// ``untilStopped()`` then throws. A server that is dropped without ``stop()`` goes on running.
+/// After a disk error the server shuts down, because it can no longer guarantee durability, and ``untilStopped()``
+/// throws. A server that is released without ``stop()`` keeps running.
 public final class ZooKeeperServer: Sendable {
     /// Where the server keeps its data and where it listens.
     public let configuration: ServerConfiguration
@@ -21,7 +21,7 @@ public final class ZooKeeperServer: Sendable {
     public let port: Int
     /// The port for clients that speaks only TLS; `nil` if there is none. Key `secureClientPort`.
     public let securePort: Int?
-    /// What operators should know about the start: repaired tails, unusual findings. Sentences.
+    /// Warnings from startup that an operator should see, such as a repaired log or an unusual setting.
     public let startWarnings: [String]
 
     let loop: EventLoop
@@ -35,11 +35,11 @@ public final class ZooKeeperServer: Sendable {
 
     /// Starts a server; returns when it serves clients.
     ///
-    /// Reading a large tree takes seconds. A member of an ensemble whose own address is not known yet waits
-    /// for it; cancelling the task ends that.
-    /// - Throws: `.badConfiguration` if the address, a key or a login file cannot be used, `.storageFailure` if the data directory is in use, cannot be
-    ///   written or holds damaged data; `.systemError` if the system has no thread or descriptor left. Nothing is left
-    ///   running then.
+    /// Loading a large tree takes seconds. An ensemble member whose own address does not resolve yet keeps retrying;
+    /// cancel the task to stop waiting.
+    /// - Throws: `.badConfiguration` if the address, a key or a login file cannot be used; `.storageFailure` if the
+    ///   data directory is in use, cannot be written or holds corrupt data; `.systemError` if no thread or file
+    ///   descriptor is available. Nothing is left running then.
     public static func start(_ configuration: ServerConfiguration) async throws(ZooKeeperError) -> ZooKeeperServer {
         try await start(configuration, Starter.Seams(), temporary: nil)
     }
@@ -68,7 +68,7 @@ public final class ZooKeeperServer: Sendable {
                     let result = EnsembleStarter.start(configuration, seams) { isCancelled.isSet }
                     continuation.resume(returning: result)
                 }
-                // Reading the data blocks, which a task must not do.
+                // Start on a dedicated thread, because loading the data blocks and a task must not block.
                 do throws(SystemError) {
                     _ = try ThreadHandle(name: "conclave-start", starter)
                 } catch {
@@ -115,51 +115,54 @@ public final class ZooKeeperServer: Sendable {
         }
     }
 
-    /// Where the server listens for clients, as it was configured, with the port: `0.0.0.0:2181` for all of the machine's addresses.
+    /// The configured client address with the actual port, such as `0.0.0.0:2181`.
     package var listeningAddress: String { HostText.joined(configuration.mainAddress, port) }
 
-    /// The same for ``securePort``.
+    /// The configured address of ``securePort`` with its port number, or `nil` if there is no such port.
     package var secureAddress: String? { securePort.map { HostText.joined(configuration.secureAddress, $0) } }
 
-    /// What part the server plays for its clients at the moment.
+    /// The server's current role.
     package var role: ServingRole { roles.role }
 
-    /// Whether the server serves clients at the moment: always if it stands alone, in an ensemble while it leads or follows.
+    /// Whether the server currently serves clients. A running standalone server always does, and an ensemble member
+    /// does while it leads or follows.
     public var isServing: Bool { roles.role.hasQuorum }
 
-    /// Returns when the server serves clients: at once if it stands alone, in an ensemble when a leader has been found and this
-    /// server is up to date. Returns too when the server has ended. Not affected by cancellation.
+    /// Waits until the server serves clients or has terminated. A standalone server serves immediately, and an ensemble
+    /// member once there is a leader and the member has caught up. Cancellation has no effect.
     public func untilServing() async { await roles.untilServing() }
 
-    /// Has the files with certificates and passwords looked at now, and takes the keys that need no restart.
+    /// Checks the certificate and password files now, and applies the settings of `new` that need no restart.
     package func reload(_ new: ServerConfiguration?) async {
         await loop.perform { [driver] in driver.withValue { $0.reload(new) } }
     }
 
-    /// Stops the server: new clients are refused, what has been accepted reaches the disk, connections are closed, threads
-    /// end. Sessions are kept in the data and go on after a restart. Returns when all of that has happened, and
-    /// ``ServerConfiguration/onEvent`` has heard of it; may be called repeatedly. Not affected by cancellation.
+    /// Stops the server gracefully: refuses new clients, flushes accepted writes, closes connections and ends its
+    /// threads. Sessions are stored and survive a restart.
+    ///
+    /// Returns when the shutdown is complete and ``ServerConfiguration/onEvent`` has received the last event. The
+    /// method may be called repeatedly, and cancellation has no effect.
     public func stop() async {
         loop.submit { [driver] in driver.withValue { $0.stop() } }
         _ = await ending.outcome.outcome()
         await release()
     }
 
-    /// Returns when somebody has stopped the server, and throws the error that ended it if nobody has.
+    /// Waits until the server has stopped.
     ///
-    /// - Throws: `.storageFailure`.
+    /// - Throws: `.storageFailure` if a storage error terminated the server.
     public func untilStopped() async throws(ZooKeeperError) {
         let error = await ending.outcome.outcome()
         await release()
         if let error { throw error }
     }
 
-    /// Lets go of threads and files of a server that has ended.
+    /// Releases the threads and files of a server that has terminated.
     func release() async {
         await ending.releaseOnce { [loop, worker, temporary, log] in
             loop.shutdown()
             await loop.ended()
-            // The worker has reported its end already; this only waits for its last instructions.
+            // The storage threads have already reported their end, so this join blocks only briefly.
             worker.join()
             temporary?.remove()
             await log.untilHeard()
@@ -167,7 +170,7 @@ public final class ZooKeeperServer: Sendable {
     }
 }
 
-/// Is set once, from any thread.
+/// A thread-safe flag that can be set but never cleared.
 private final class Flag: Sendable {
     private let value = Atomic(false)
 

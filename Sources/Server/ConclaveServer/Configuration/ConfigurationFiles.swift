@@ -2,7 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
 
-/// The files that say what an ensemble is, and are rewritten when it changes.
+/// The files that define an ensemble's membership. The server rewrites them after a reconfiguration.
 ///
 /// ```
 /// zoo.cfg                        the main file; names the next one once the ensemble has been changed
@@ -11,11 +11,12 @@ import ConclaveSystem
 /// zoo.cfg.bak                    the main file as it was when it still held the list itself
 /// ```
 ///
-/// A server without a file of its own has `conclave.servers` in its data directory as the main file: the list with its version.
+/// A server that has no configuration file of its own uses `conclave.servers` in its data directory as the main file.
+/// That file holds only the server list and its version.
 ///
-/// Everything here blocks. Files are replaced as a whole: after a crash each is the old or the new one.
+/// All file operations block. Each file is replaced atomically, so after a crash it has its old or its new contents.
 package struct ConfigurationFiles: Equatable, Sendable {
-    /// The main file; absolute.
+    /// The absolute path of the main file.
     package let main: String
     let holdsOnlyList: Bool
 
@@ -34,7 +35,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
 
     // MARK: Changes
 
-    /// Keeps a proposed change, so that a restart knows about it.
+    /// Stores a proposed reconfiguration, so that it survives a restart.
     ///
     /// - Throws: `.storageFailure`.
     package func write(pending: EnsembleConfiguration) throws(ZooKeeperError) {
@@ -43,9 +44,9 @@ package struct ConfigurationFiles: Equatable, Sendable {
         } catch { throw Self.failed(error) }
     }
 
-    /// Makes a committed configuration the one that the server starts with, and forgets the change that led to it.
+    /// Stores a committed configuration for the next start, and removes the proposal that it supersedes.
     ///
-    /// - Throws: `.storageFailure`; what was valid before stays valid.
+    /// - Throws: `.storageFailure`. The files still hold a valid configuration then.
     func activate(_ configuration: EnsembleConfiguration, clients: StaticFile.ClientLines) throws(ZooKeeperError) {
         do throws(DiskError) {
             var disk = FileDisk()
@@ -64,7 +65,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
     private func rewrite(naming configuration: EnsembleConfiguration, _ clients: StaticFile.ClientLines)
         throws(DiskError)
     {
-        // The list first, then the file that names it.
+        // Write the server list first, so that the main file never refers to a missing file.
         let list = dynamic(version: configuration.version)
         try Self.publish(Self.content(of: configuration, withVersion: false), to: list)
         let path = try FileDisk().resolvingLinks(main)
@@ -82,13 +83,13 @@ package struct ConfigurationFiles: Equatable, Sendable {
         if changed != bytes { try Self.publish(changed, to: path, permissionsOf: path) }
     }
 
-    /// The lines as the reference writes them: sorted as text, without a newline behind the last.
+    /// Formats a server list as Apache's server does: lines sorted as text, with no final newline.
     private static func content(of configuration: EnsembleConfiguration, withVersion: Bool) -> [UInt8] {
         let text = withVersion ? configuration.text : configuration.textWithoutVersion
         return Array(text.split(separator: "\n").sorted().joined(separator: "\n").utf8)
     }
 
-    /// The version in a file that bears it inside; below every other if the file is damaged.
+    /// Returns the version stored in a server list, or `Int64.min` if the list cannot be parsed.
     private static func version(in bytes: [UInt8]) -> Int64 {
         let text = String(decoding: bytes, as: UTF8.self)
         return (try? EnsembleConfiguration(text: text))?.version ?? .min
@@ -96,10 +97,10 @@ package struct ConfigurationFiles: Equatable, Sendable {
 
     // MARK: Reading and writing
 
-    /// The longest file that is taken for a configuration.
+    /// The maximum size of a configuration file, in bytes.
     package static let sizeLimit = 1 << 20
 
-    /// What is in a small file; `nil` if there is none.
+    /// Returns the contents of a file of at most `sizeLimit` bytes, or `nil` if it does not exist.
     static func read(_ path: String) throws(DiskError) -> [UInt8]? {
         var disk = FileDisk()
         guard try disk.exists(path) else { return nil }
@@ -115,7 +116,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
         return bytes
     }
 
-    /// Writes beside the file, syncs, renames, syncs the folder.
+    /// Atomically replaces a file: writes and syncs a temporary file, renames it, and syncs the folder.
     static func publish(
         _ bytes: [UInt8], to path: String, permissionsOf original: String? = nil
     ) throws(DiskError) {
@@ -124,7 +125,7 @@ package struct ConfigurationFiles: Equatable, Sendable {
         if try disk.exists(temporary) { try disk.remove(temporary) }
         let file = try disk.create(temporary)
         do throws(DiskError) {
-            // Before there is anything in it: the file can hold the digest of the super user's password.
+            // Set the permissions before writing, because the file can hold the digest of the super user's password.
             if let original { try disk.copyPermissions(of: original, to: temporary) }
             try disk.write(file, bytes.span, at: 0)
             try disk.synchronize(file)

@@ -1,11 +1,11 @@
-/// Apache's keys that do nothing here, with what happens instead.
+/// The Apache ZooKeeper keys that Conclave accepts but ignores, each with the reason.
 ///
-/// Names that end in a dot stand for all keys that begin so.
+/// A name that ends in a dot matches every key with that prefix.
 extension ConfigurationKey {
     static let withoutEffect: [ConfigurationKey] =
         inside + throttles + ofLearners + security + administration
 
-    /// They tune the inside of Apache's server.
+    /// Keys that tune the internals of Apache's server.
     private static let inside: [ConfigurationKey] =
         absent(
             """
@@ -94,7 +94,8 @@ extension ConfigurationKey {
             """, "the port for Prometheus speaks plain HTTP, and has no such setting")
         + absent("audit.impl.class", "the audit log goes to conclave.auditFile")
 
-    /// What Apache's guide calls some keys, and the keys themselves. Apache's server does not know these names either.
+    /// Maps the incorrect key names in Apache's administrator's guide to the real keys. Apache's server ignores the
+    /// incorrect names too.
     static let misnamed: [String: String] = [
         "requestThrottleLimit": "request_throttle_max_requests",
         "requestThrottleStallTime": "request_throttle_stall_time",

@@ -4,7 +4,7 @@ extension ConfigurationKey {
         ("Ensembles", kind), ("Connections between servers", connections), ("Catching up", learners),
     ]
 
-    /// Whether there is an ensemble, and what it offers.
+    /// The keys for an ensemble's timeouts, membership and optional features.
     private static let kind: [ConfigurationKey] = [
         .member(
             "initLimit", .file, .number(\.initLimitTicks, 1...int32, unit: "ticks"), "required",

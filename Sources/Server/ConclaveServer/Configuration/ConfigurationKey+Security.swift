@@ -1,4 +1,5 @@
-/// The keys of TLS, logins and the audit log. Passwords are properties, whose values no message repeats.
+/// The keys for TLS, SASL and the audit log. Passwords are declared as `.property` keys, because warnings about `.file`
+/// keys can quote the value.
 extension ConfigurationKey {
     static let securitySections: [(title: String, keys: [ConfigurationKey])] = [
         ("TLS for clients", clientTLS + stores(isForQuorum: false)),
@@ -210,7 +211,8 @@ extension ConfigurationKey {
 }
 
 extension ConfigurationKey {
-    /// For a key that protects: what is open when a line or an option that is meant as it does not count.
+    /// Returns a suffix for a warning that says which protection is missing when the security key `name` does not take
+    /// effect. The result is empty for other keys.
     static func consequence(without name: String) -> String {
         let isOpen = "clients get in without authentication"
         let consequences = [

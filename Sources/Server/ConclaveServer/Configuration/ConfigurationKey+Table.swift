@@ -1,15 +1,15 @@
 import ConclaveReplica
 
-/// The keys of every server. The manual's page is made from these tables: see ``ConfigurationPage``.
+/// The keys that apply to every server. ``ConfigurationPage`` generates the manual's reference page from these tables.
 extension ConfigurationKey {
     static let int32 = Int(Int32.max)
-    /// More than any machine has, and far from an overflow.
+    /// The upper bound for memory limits, in bytes. It exceeds any real machine's memory and is far from overflowing.
     private static let largestMemory = 1 << 50
 
     /// Every key, as the manual's page orders them.
     static let all: [ConfigurationKey] = sections.flatMap(\.keys) + withoutEffect
 
-    /// The keys that do something.
+    /// The keys that have an effect, grouped by section of the manual.
     static let sections: [(title: String, keys: [ConfigurationKey])] =
         [
             ("Directories and ports", places), ("Sessions and time", sessions), ("Storage", storage),

@@ -10,53 +10,53 @@ struct ConfigurationKey: Sendable {
         case text(Property<Root, String>)
         case optionalText(Property<Root, String?>)
         case number(Property<Root, Int>, ClosedRange<Int>, unit: String)
-        /// A number; what is less than 0 counts as 0.
+        /// A number. Negative values are treated as 0.
         case limit(Property<Root, Int>, unit: String)
         /// A number; 0 or less means that the server chooses.
         case optionalNumber(Property<Root, Int?>, unit: String)
-        /// Milliseconds; -1 means that the server chooses, and no other number is less than 1.
+        /// A time in milliseconds. -1 selects the default, and other values are raised to at least 1.
         case bound(Property<Root, Int?>)
         /// KiB in the file, bytes in the configuration; 0 or less means off.
         case optionalKibibytes(Property<Root, Int64?>)
         case flag(Property<Root, Bool>)
         /// A number from 0 to 1.
         case share(Property<Root, Double>)
-        /// One word sets the property, and nothing else does: neither `true` nor the word in capitals.
+        /// A flag that takes the value `sets` only for this exact word. `true` and other capitalisations do not match.
         case word(String, Property<Root, Bool>, sets: Bool)
-        /// Needs more than one property or a form of its own.
+        /// A key that needs custom parsing or sets several properties.
         case special(Root.Special)
-        /// Apache's, without an effect here; `nil` where a server of Apache of the same kind ignores it too. Nothing is
-        /// said about `harmless` values.
+        /// An Apache key that has no effect and causes a warning, unless its value is in `harmless`. A `nil` reason
+        /// suppresses the warning, for keys that Apache's server also ignores in the same mode.
         case ignored(because: String?, harmless: Set<String>)
     }
 
-    /// How Apache's server reads a value, and with that what a wrong one does.
+    /// How Apache's server reads a key, which determines what an invalid value does.
     enum Reading: Sendable {
-        /// As a key of its file: what makes no sense keeps the server from starting.
+        /// A `zoo.cfg` key. An invalid value stops the server from starting.
         case file
-        /// As a property of Java: the server starts whatever it is. Numbers can be hexadecimal; the default stands for
-        /// what is no number, and whatever is not `true` is false.
+        /// A Java system property, which is parsed leniently. Numbers may be hexadecimal, an invalid number selects the
+        /// default, and any flag value other than `true` is false.
         case property
     }
 
     let name: String
     let reading: Reading
-    /// What it does to a server, or to one that stands alone if ``ensemble`` says something else.
+    /// The key's effect. If ``ensemble`` is set, this applies only to a standalone server.
     let effect: Effect<ServerConfiguration>
-    /// What it does to a member of an ensemble, for keys that concern only those.
+    /// The key's effect on an ensemble member, or `nil` if the key is not specific to ensembles.
     let ensemble: Effect<EnsembleSettings>?
-    /// For the manual: what counts without the key, and what the key does.
+    /// The default value and, below it, the description of the key, as the manual prints them.
     let standard: String
     let meaning: String
 
-    /// The key that a line of a file means. Every key may bear the prefix `zookeeper.` that Java's properties have.
+    /// Looks up a key by name. The name may have the prefix `zookeeper.` that Java system properties use.
     static func find(_ name: String) -> ConfigurationKey? {
         if let key = byName[name] { return key }
         if name.hasPrefix(prefix), let key = byName[String(name.dropFirst(prefix.count))] { return key }
         return families.first { name.hasPrefix($0.name) || name.hasPrefix(prefix + $0.name) }
     }
 
-    /// A name without the prefix, unless that is a part of the key.
+    /// Removes the prefix `zookeeper.` from a name, unless the prefix is part of the key itself.
     static func plain(_ name: String) -> String { byName[name] == nil ? String(name.trimmingPrefix(prefix)) : name }
 
     /// The known key that looks most like an unknown one, if any does.
@@ -64,15 +64,15 @@ struct ConfigurationKey: Sendable {
         NearestName.suggestion(for: name, among: all.lazy.map(\.name))
     }
 
-    /// What Java's properties bear that the file leaves out.
+    /// The prefix that turns a file key into the name of a Java system property.
     static let prefix = "zookeeper."
 
     private static let byName = Dictionary(all.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    /// Keys that stand for all that begin with their name.
+    /// The entries whose names end in a dot and match every key with that prefix.
     private static let families = all.filter { $0.name.hasSuffix(".") }
 }
 
-/// Shapes of lines in the tables.
+/// Shorthand constructors for the key tables.
 extension ConfigurationKey {
     static func file(
         _ name: String, _ effect: Effect<ServerConfiguration>, _ standard: String, _ meaning: String
@@ -86,8 +86,8 @@ extension ConfigurationKey {
         .init(name: name, reading: .property, effect: effect, ensemble: nil, standard: standard, meaning: meaning)
     }
 
-    /// A key that concerns only members of ensembles. It stands in many files of servers that stand alone, and harms
-    /// nobody there.
+    /// Declares a key that applies only to ensemble members. By default a standalone server ignores it without a
+    /// warning, because many standalone configurations contain such keys.
     static func member(
         _ name: String, _ reading: Reading, _ effect: Effect<EnsembleSettings>,
         alone: Effect<ServerConfiguration> = .ignored(because: nil, harmless: []), _ standard: String, _ meaning: String
@@ -95,10 +95,10 @@ extension ConfigurationKey {
         .init(name: name, reading: reading, effect: alone, ensemble: effect, standard: standard, meaning: meaning)
     }
 
-    /// Values that say "off" or "nothing": whoever does not have what they switch off does what they say.
+    /// Values that disable a feature. They need no warning, because an unsupported feature is already disabled.
     static let off: Set<String> = ["false", "0", "-1", ""]
 
-    /// Apache's keys, separated by blanks, that do nothing here.
+    /// Declares Apache keys that have no effect. `names` is separated by whitespace.
     static func absent(_ names: String, _ reason: String, harmless: Set<String> = off) -> [ConfigurationKey] {
         names.split(whereSeparator: \.isWhitespace).map {
             .init(
@@ -108,7 +108,7 @@ extension ConfigurationKey {
         }
     }
 
-    /// Apache's keys for members of ensembles, separated by blanks, that do nothing here.
+    /// Declares Apache keys for ensemble members that have no effect. `names` is separated by whitespace.
     static func absentInEnsembles(_ names: String, _ reason: String, harmless: Set<String> = off) -> [ConfigurationKey]
     {
         names.split(whereSeparator: \.isWhitespace).map {
@@ -117,9 +117,9 @@ extension ConfigurationKey {
     }
 }
 
-/// What the keys of a file set.
+/// A settings type whose properties are set by configuration keys.
 protocol Configurable {
-    /// Keys with a form of their own.
+    /// Identifies the keys that need custom parsing.
     associatedtype Special: Sendable
 }
 

@@ -1,6 +1,6 @@
-/// The keys of a configuration file as text, made from the tables that the server itself uses.
+/// Generates the reference of configuration keys from the same tables that the parser uses.
 package enum ConfigurationPage {
-    /// For a terminal: every key with its default and what it does.
+    /// The table for terminal output, with the name, default and description of every key.
     package static var rows: [[String]] {
         var rows: [[String]] = []
         for section in ConfigurationKey.sections {
@@ -12,12 +12,12 @@ package enum ConfigurationPage {
         return rows + ConfigurationKey.withoutEffect.map { ["  " + title(of: $0), "", $0.meaning] }
     }
 
-    /// Text without the marks and links of the manual.
+    /// Removes Markdown backticks and a trailing link from a description.
     private static func plain(_ text: String) -> String {
         String(text.split(separator: "; see [", maxSplits: 1).first ?? "").replacing("`", with: "")
     }
 
-    /// A name as people read it: one that stands for all that begin so ends in a star.
+    /// Returns the displayed name of a key. A prefix that matches many keys gets a trailing `*`.
     private static func title(of key: ConfigurationKey) -> String {
         key.name.hasSuffix(".") ? key.name + "*" : key.name
     }
@@ -88,7 +88,7 @@ package enum ConfigurationPage {
 
     private static func heading(_ title: String) -> [String] { ["", "## \(title)", ""] }
 
-    /// One row for all keys with the same reason.
+    /// Returns Markdown table rows for ignored keys. Keys with the same reason share a row.
     private static func rows(of keys: [ConfigurationKey]) -> [String] {
         var reasons: [String] = []
         var names: [String: [String]] = [:]
@@ -99,7 +99,7 @@ package enum ConfigurationPage {
         return reasons.map { "| \(names[$0, default: []].joined(separator: ", ")) | \(sentence($0)) |" }
     }
 
-    /// A reason with a capital letter, and with the names of keys as code.
+    /// Turns a reason into a Markdown sentence: capitalises it, adds a full stop, and formats key names as code.
     private static func sentence(_ reason: String) -> String {
         let words = reason.split(separator: " ").map { word -> String in
             let name = word.filter { $0 != "," && $0 != ";" && $0 != ":" }

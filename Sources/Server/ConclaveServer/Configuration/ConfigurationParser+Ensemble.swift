@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// The keys and checks of ensembles.
+/// Parses and validates the keys for ensembles.
 extension ConfigurationParser {
     mutating func makeEnsemble(_ list: ServerList) throws(ZooKeeperError) {
         var list = list
@@ -28,7 +28,7 @@ extension ConfigurationParser {
             list.warn(ensemble, &listReader)
             dynamicList = (list, listReader)
         }
-        // An older one is what a crash left behind when the change had been activated.
+        // A proposal that is not newer than the active configuration was left behind by a crash, so ignore it.
         if let pending, pending.version > ensemble.version { settings.pending = pending }
         settings.isChosen = (line(of: "clientPort") > 0, line(of: "clientPortAddress") > 0)
         for key in ["clientPort", "clientPortAddress", "peerType"] where line(of: key) > 0 {

@@ -4,7 +4,8 @@ import ConclaveIdentity
 import ConclaveReplica
 import ConclaveTree
 
-/// The keys and checks of TLS and logins. What needs the files that they name is checked at the start: ``ServerSecurity``.
+/// Parses and validates the keys for TLS and SASL. ``ServerSecurity`` checks the files that they name when the server
+/// starts.
 extension ConfigurationParser {
     mutating func apply(_ special: SecuritySettings.Special, _ setting: Setting) throws(ZooKeeperError) {
         switch special {
@@ -135,6 +136,6 @@ extension ConfigurationParser {
 }
 
 extension SecuritySettings {
-    /// Keys with a form of their own.
+    /// The security keys that need custom parsing.
     enum Special: Sendable { case port, address, provider, superSubject, identity, superUser, openNodes, wordsFrom }
 }

@@ -5,16 +5,16 @@ import ConclaveCore
 struct ConfigurationParser {
     var reader: ValueReader
     var configuration = ServerConfiguration(dataDirectory: "", clientPort: 0)
-    /// Where each key was last given.
+    /// The line on which each key was last given.
     private var lines: [String: Int] = [:]
-    /// The text of each known key, to find what a reload changes.
+    /// The raw value of each known key. A reload compares these values to find what has changed.
     private(set) var values: [String: String] = [:]
     private var list = ServerList()
-    /// Lines that are used when it is known whether there is an ensemble.
+    /// The ensemble keys, which are applied once it is known whether the server is standalone.
     var postponed: [Setting] = []
-    /// Lines whose key is none, to help where a key is missing.
+    /// The entries with unknown keys. If a required key is missing, they are searched for a misspelling of it.
     private var strangers: [Properties.Entry] = []
-    /// Folders as the file writes them, where more than a name stands there.
+    /// The raw values of `dataDir` and `dataLogDir`, including any quotes or trailing comment.
     private(set) var folders: [String: String] = [:]
     var standaloneEnabled = true
     /// The file with the server list, and the line that names it.
@@ -24,11 +24,11 @@ struct ConfigurationParser {
 
     init(file: String) { reader = ValueReader(file: file) }
 
-    /// Where the data is, as far as it is known.
+    /// The value of `dataDir`, or an empty string if it has not been parsed yet.
     var dataDirectory: String { configuration.dataDirectory }
 
-    /// Takes all lines of a file. Of a key given twice only the last line is looked at, and one with the prefix
-    /// `zookeeper.` only if there is none without it.
+    /// Parses all entries of a file. If a key is repeated, the last line wins. A key with the prefix `zookeeper.` is
+    /// ignored if the same key also occurs without the prefix.
     mutating func take(_ properties: Properties) throws(ZooKeeperError) {
         var lastLines: [String: Int] = [:]
         for entry in properties.entries { lastLines[entry.key] = entry.line }
@@ -45,7 +45,7 @@ struct ConfigurationParser {
         }
     }
 
-    /// Remembers where a key stands.
+    /// Records the line of a key, and warns if the key was given before.
     private mutating func note(_ entry: Properties.Entry) {
         if let earlier = lines.updateValue(entry.line, forKey: entry.key) {
             reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) no longer counts")
@@ -73,8 +73,8 @@ struct ConfigurationParser {
         if let special = try reader.apply(key.effect, of: setting, to: &configuration) { try apply(special, setting) }
     }
 
-    /// A line without quotes and comments in its value. For Apache's server they make the value unusable, save in names of
-    /// folders, which then bear them.
+    /// Strips quotes and a trailing comment from a value, with a warning. Apache's server does not strip them: it
+    /// rejects such a value or, for a directory, makes them part of the name.
     private mutating func bare(_ entry: Properties.Entry) -> Properties.Entry {
         let value = entry.bareValue
         if ["dataDir", "dataLogDir"].contains(entry.key) { folders[entry.key] = entry.value }
@@ -86,7 +86,7 @@ struct ConfigurationParser {
         return entry.with(value: value)
     }
 
-    /// A key with everything that cannot be seen in it.
+    /// Escapes the whitespace and invisible characters in a key, so that a message shows them.
     private static func visible(_ key: String) -> String {
         key.unicodeScalars.reduce(into: "") { text, scalar in
             let isPlain =
@@ -95,7 +95,7 @@ struct ConfigurationParser {
         }
     }
 
-    /// Takes what is in the file that ``dynamicFile`` names.
+    /// Parses the server list in the file that ``dynamicFile`` names.
     mutating func takeDynamic(_ properties: Properties, version: Int64) throws(ZooKeeperError) {
         guard let dynamicFile else { preconditionFailure("no file with a server list was named") }
         var file = DynamicFile(file: dynamicFile.path)
@@ -104,14 +104,14 @@ struct ConfigurationParser {
         dynamicList = (file.list, file.reader)
     }
 
-    /// Takes what is in the file of a change that had not been activated.
+    /// Parses the file of a reconfiguration that was proposed but not activated.
     mutating func takePending(_ properties: Properties, file path: String) throws(ZooKeeperError) {
         var file = DynamicFile(file: path)
         try file.take(properties, versionIsAllowed: true)
         pending = try file.list.configuration(file.reader)
     }
 
-    /// Checks what concerns several keys.
+    /// Runs the checks that involve several keys, and returns the finished configuration with its warnings.
     mutating func finish() throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
         try applyServerList()
         guard !configuration.dataDirectory.isEmpty else {
@@ -143,7 +143,8 @@ struct ConfigurationParser {
         return (configuration, reader.warnings + (dynamicList?.reader.warnings ?? []))
     }
 
-    /// What to say of a key that is needed: the line that was probably meant as it, if there is one.
+    /// Returns the error for a missing required key. It points to a line that probably misspells the key, if there is
+    /// one.
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError {
         if let stranger = strangers.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
             let found =
@@ -181,7 +182,7 @@ struct ConfigurationParser {
         case .words:
             configuration.fourLetterWords = reader.words(setting)
         case .superDigest:
-            // The value is as good as a password: no message may carry it.
+            // The digest is as sensitive as a password, so no message may include it.
             if !setting.value.contains(":") {
                 reader.warn(
                     setting.line, "\(setting.name) makes nobody the super user: it must look like USER:BASE64-OF-HASH")
@@ -205,7 +206,7 @@ struct ConfigurationParser {
         }
     }
 
-    /// Java takes nothing for the machine itself, and brackets around an address of IPv6.
+    /// Normalises a host as Java does: an empty value means loopback, and brackets around an IPv6 address are removed.
     static func host(_ value: String) -> String {
         let host = value.hasPrefix("[") && value.hasSuffix("]") ? String(value.dropFirst().dropLast()) : value
         return host.isEmpty ? ServerConfiguration.loopback : host
@@ -218,7 +219,7 @@ struct ConfigurationParser {
 extension ConfigurationParser {
     var allServers: [ServerList.Server] { dynamicList?.list.servers ?? list.servers }
 
-    /// Decides whether this is an ensemble, and uses what was postponed.
+    /// Decides whether the server is an ensemble member or standalone, and then applies the postponed keys.
     private mutating func applyServerList() throws(ZooKeeperError) {
         if let dynamicFile {
             if let misplaced = list.servers.first?.entry ?? list.hierarchy {
@@ -240,7 +241,7 @@ extension ConfigurationParser {
             return try applyPostponedAlone()
         }
         if voters > 1 || voters == 1 && !standaloneEnabled { return try makeEnsemble(list) }
-        // What stands alone has neither groups nor observers.
+        // A standalone server can have neither groups nor observers.
         if let observer = list.servers.first(where: { $0.member.role == .observer }) {
             let more = voters == 1 ? "more voters, or standaloneEnabled=false" : "voters"
             throw listReader.error(
@@ -264,10 +265,11 @@ extension ConfigurationParser {
         }
     }
 
-    /// The only server of a list that is none. As in an ensemble a port without an address means all addresses.
+    /// Takes a standalone server's client address from its only `server.N` line. As in an ensemble, a port without a
+    /// host means all addresses.
     ///
-    /// What the other keys say about clients counts if it contradicts the list: Apache's server looks into the list only if
-    /// the file `myid` names this line, and does not start then.
+    /// If `clientPort` or `clientPortAddress` contradicts the line, those keys win. This matches every such file that
+    /// Apache's server accepts: it uses the line only if `myid` names it, and then refuses to start on a contradiction.
     private mutating func applyClientAddress(
         of server: ServerList.Server, _ listReader: ValueReader
     ) throws(ZooKeeperError) {

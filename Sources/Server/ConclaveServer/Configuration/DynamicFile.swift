@@ -2,8 +2,8 @@ import ConclaveCore
 
 /// A file that holds the list of servers and nothing else.
 ///
-/// `<file>.dynamic.<version>` holds the list of one version; `<file>.dynamic.next`, which bears its version inside, a
-/// change that was proposed and is not known to be committed.
+/// `<file>.dynamic.<version>` holds one version of the list. `<file>.dynamic.next` holds a proposed list that is not
+/// known to be committed, and gives its version in a `version` line.
 struct DynamicFile {
     var list = ServerList()
     private(set) var reader: ValueReader
@@ -30,8 +30,8 @@ struct DynamicFile {
         }
     }
 
-    /// What stands behind the last dot of the name, if that is a hexadecimal number; else 0, the version of lists that
-    /// were never changed.
+    /// Parses the hexadecimal version after the last dot of a file name. Returns 0, the version of a list that was
+    /// never reconfigured, if there is none.
     static func version(ofFileNamed name: String) -> Int64 {
         guard let dot = name.lastIndex(of: ".") else { return 0 }
         return version(String(name[name.index(after: dot)...])) ?? 0

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The options `-DNAME=VALUE` that Apache's scripts would hand to Java.
+/// Applies the `-DNAME=VALUE` options in the environment variables that Apache's start scripts pass to Java.
 struct JavaOptions: Sendable {
     private struct Option {
         let variable: String
@@ -8,15 +8,15 @@ struct JavaOptions: Sendable {
         let value: String
     }
 
-    /// In the order of the scripts: of two with one name the later counts.
+    /// The variables in the order in which Apache's scripts pass them. If an option is repeated, the later one wins.
     private static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS"]
     private static let loginFile = "java.security.auth.login.config"
-    /// Java's own settings of TLS and Kerberos.
+    /// The prefixes of the JDK's own TLS and Kerberos properties, which have no effect here.
     private static let ofJava = [
         "javax.net.ssl.", "jdk.tls.", "jdk.certpath.", "com.sun.net.ssl.", "com.sun.security.", "java.security.krb5.",
         "java.security.properties", "ocsp.",
     ]
-    /// They have lines beyond those of any file.
+    /// The parser identifies entries by line number, so options get numbers that are too high for any real file.
     private static let firstLine = 2 * ConfigurationFiles.sizeLimit
 
     /// The keys that switch a protection on with the value `true`.
@@ -29,20 +29,21 @@ struct JavaOptions: Sendable {
     /// These names are so specific that an option means them even if its prefix is missing or misspelt.
     private static let authenticationFlags = ["sessionRequireClientSASLAuth", "enforce.auth.enabled"]
     private static let offValues = ["false", "no", "off", "0"]
-    /// The other protecting keys that count only in the file, each with the values that ask for no protection.
+    /// The other security keys that work only in the configuration file, each with the values that ask for no
+    /// protection.
     private static let protectingFileKeys: [String: [String]] = [
         "secureClientPort": [""], "conclave.loginFile": [""], "conclave.users": [""],
         "conclave.openNodes": ["allow", "warn"], "conclave.wordsFrom": ["any"], "conclave.console": ["write"],
     ]
 
     private var options: [Option] = []
-    /// The login file of `SERVER_JVMFLAGS`, which counts unless the configuration or `JVMFLAGS` names another.
+    /// The login file named in `SERVER_JVMFLAGS`. It is used unless the configuration or `JVMFLAGS` names another.
     private var serversLoginFile: String?
 
     init(environment: [String: String]) {
         for variable in Self.variables {
             for word in environment[variable, default: ""].split(whereSeparator: \.isWhitespace) {
-                // The scripts leave quotes in. Whoever has written them means the option all the same.
+                // Apache's scripts do not strip quotes, but the operator clearly meant the option, so accept it.
                 let isQuoted = word.first == "\"" || word.first == "'"
                 let word = isQuoted ? word.dropFirst().dropLast(word.first == word.last ? 1 : 0) : word
                 guard word.hasPrefix("-D") else { continue }
@@ -58,13 +59,14 @@ struct JavaOptions: Sendable {
         }
     }
 
-    /// Adds the options to what a parser has read of a file. Each one for ZooKeeper takes effect, or is named in a warning.
+    /// Adds the options to a parser that has read the configuration file. Every ZooKeeper option either takes effect or
+    /// causes a warning.
     ///
     /// The files that options name are not read here. ``ServerSecurity`` stops the start if one of them is unusable.
     /// - Throws: `.badConfiguration` if an option asks for protection that the server would not give.
     func apply(to parser: inout ConfigurationParser) throws(ZooKeeperError) {
         parser.configuration.security.javaProperties = Dictionary(options.map { ($0.name, $0.value) }) { $1 }
-        // A second = tells Java to read no other login files.
+        // Ignore a second `=`, which tells Java to read no other login files.
         let path = { (value: String) in String(value.drop { $0 == "=" }) }
         if parser.configuration.security.loginFile == nil {
             parser.configuration.security.loginFile = serversLoginFile.map(path)
@@ -95,9 +97,10 @@ struct JavaOptions: Sendable {
         }
     }
 
-    /// Hands the entries to the parser. An unusable entry that keeps nobody out is only named in a warning.
+    /// Passes the entries to the parser. An invalid entry only causes a warning here.
     private static func take(_ entries: [Properties.Entry], into parser: inout ConfigurationParser) {
-        // The two election intervals must fit each other. Every other check across options concerns protection.
+        // The two election intervals are validated together. All other checks that span several options concern
+        // security, so they may stop the start.
         let intervals = entries.filter { $0.key.hasPrefix(ConfigurationKey.prefix + "fastleader.") }
         let groups: [[Properties.Entry]] = entries.filter { !intervals.contains($0) }.map { [$0] } + [intervals]
         for group in groups where !group.isEmpty {
@@ -118,7 +121,8 @@ struct JavaOptions: Sendable {
         }
     }
 
-    /// Says why the protection that an option asks for would be missing, as the rest of a sentence about the option.
+    /// Returns why the protection that an option asks for would be missing, or `nil` if none is lost. The text
+    /// continues a sentence that begins with the option's name.
     private static func lostProtection(of option: Option, in configuration: ServerConfiguration) -> String? {
         let (name, value) = (ConfigurationKey.plain(option.name), option.value.lowercased())
         if option.name == "com.sun.net.ssl.checkRevocation", value == "true" {
@@ -132,7 +136,7 @@ struct JavaOptions: Sendable {
             return offValues.contains(value)
                 ? nil : meant.map { "is unknown; did you mean -D\(ConfigurationKey.prefix)\($0)?" }
         }
-        // The family "admin." matches the misspelt keys of the admin port, too.
+        // The catch-all entry "admin." also matches misspelt admin keys, so treat that match as an unknown key.
         guard let key = ConfigurationKey.find(option.name), key.name != "admin." else {
             guard !offValues.contains(value), let meant = ConfigurationKey.suggestion(for: name),
                 protectingFlags.contains(meant)
@@ -165,9 +169,10 @@ struct JavaOptions: Sendable {
         let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
         if let variable = parser.reader.origins[parser.line(of: name)] { return "\(variable) counts" }
         if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
-        // An unknown one is named when it is taken.
+        // The parser will warn about an unknown key when it receives the entry.
         guard let key = ConfigurationKey.find(option.name) else { return nil }
-        // Such words give protection up, which an upgrade must not do.
+        // Keys such as `skipACL` disable a safeguard. They stay ignored as options, so that an upgrade cannot weaken a
+        // server.
         if case .word = key.effect { return "\(name) counts only in the file" }
         guard key.reading == .file else { return nil }
         return "\(name) counts only in the file\(ConfigurationKey.consequence(without: name))"

@@ -1,4 +1,4 @@
-/// The entries of a file in Java's properties syntax, in the order in which they stand, with their line numbers.
+/// The entries of a file in Java's properties syntax, in file order and with their line numbers.
 ///
 /// ```
 /// # comment                 ! comment
@@ -8,15 +8,15 @@
 /// escaped\ key = tab \t, newline \n, character \u00e9, anything else \x is x
 /// ```
 ///
-/// Keys and values are trimmed as the reference does. Files are read as UTF-8 or UTF-16; bytes that are neither make the
-/// whole file ISO 8859-1, which is what Java always assumes.
+/// Keys and values are trimmed, as in Apache's server. A file is read as UTF-8 or UTF-16. If it is neither, it is read
+/// as ISO 8859-1, which is what Java always assumes.
 package struct Properties: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package let key: String
         package let value: String
         /// The line on which the entry begins, counted from 1.
         package let line: Int
-        /// The line on which it ends, another one only if it was continued.
+        /// The line on which the entry ends. It differs from `line` only if the entry has continuation lines.
         package let lastLine: Int
 
         init(key: String, value: String, line: Int, lastLine: Int? = nil) {
@@ -27,7 +27,6 @@ package struct Properties: Equatable, Sendable {
         }
     }
 
-    /// What is wrong, and where.
     package struct SyntaxError: Error, Equatable, Sendable {
         package let line: Int
         package let message: String
@@ -43,7 +42,7 @@ package struct Properties: Equatable, Sendable {
         return rest
     }
 
-    /// What a file of text says, whatever editor has written it; without a mark of byte order.
+    /// Decodes a text file in UTF-8, UTF-16 or ISO 8859-1, and removes any byte order mark.
     static func text(of bytes: [UInt8]) -> String {
         let bytes = singleBytes(bytes)
         let text =
@@ -52,10 +51,10 @@ package struct Properties: Equatable, Sendable {
         return text.unicodeScalars.first == "\u{FEFF}" ? String(text.unicodeScalars.dropFirst()) : text
     }
 
-    /// UTF-16 as UTF-8, and everything else as it is.
+    /// Converts UTF-16 to UTF-8, and returns other encodings unchanged.
     ///
-    /// Without a mark of byte order UTF-16 is known by its zeros, which no other text has: half of the bytes of a text in
-    /// Latin letters.
+    /// UTF-16 without a byte order mark is recognised by its zero bytes. They make up half of a Latin text and do not
+    /// occur in the other encodings.
     static func singleBytes(_ bytes: [UInt8]) -> [UInt8] {
         let isLittleEndian: Bool
         if bytes.starts(with: [0xFF, 0xFE]) {
@@ -130,7 +129,8 @@ package struct Properties: Equatable, Sendable {
         scalar == " " || scalar == "\t" || scalar == "\u{0C}"
     }
 
-    /// An even number of backslashes at the end is that many escaped ones, and the line ends here.
+    /// Returns whether a line is continued, which takes an odd number of trailing backslashes. Each pair is an escaped
+    /// backslash.
     private static func endsInOpenBackslash(_ line: ArraySlice<Unicode.Scalar>) -> Bool {
         line.reversed().prefix { $0 == "\\" }.count % 2 == 1
     }
@@ -177,7 +177,7 @@ package struct Properties: Equatable, Sendable {
         return result
     }
 
-    /// Four hexadecimal digits; two escapes in a row may form a surrogate pair.
+    /// Decodes the four hexadecimal digits of a Unicode escape. Two escapes in a row may form a surrogate pair.
     private static func unicodeEscape(
         _ rest: inout ArraySlice<Unicode.Scalar>, line: Int
     ) throws(SyntaxError) -> Unicode.Scalar {
@@ -200,7 +200,7 @@ package struct Properties: Equatable, Sendable {
         return UInt32(String(String.UnicodeScalarView(digits)), radix: 16)
     }
 
-    /// Removes everything up to and including the space character at both ends, as Java's `trim` does.
+    /// Removes spaces and control characters (U+0000 to U+0020) from both ends, as Java's `trim` does.
     private static func trim(_ scalars: [Unicode.Scalar]) -> String {
         let head = scalars.drop { $0.value <= 0x20 }
         let count = head.count - head.reversed().prefix { $0.value <= 0x20 }.count

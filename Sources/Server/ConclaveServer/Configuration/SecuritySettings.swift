@@ -2,7 +2,7 @@ import ConclaveIdentity
 import ConclaveReplica
 import ConclaveTree
 
-/// What a configuration file says about TLS, logins and the audit log. ``ConfigurationKey`` has the keys.
+/// The settings for TLS, SASL and the audit log. ``ConfigurationKey`` maps the file's keys to these properties.
 struct SecuritySettings: Sendable {
     var securePort: Int?
     var secureAddress: String?
@@ -14,13 +14,13 @@ struct SecuritySettings: Sendable {
     var reloadMilliseconds = 10_000
     var certificateProvider: String?
     var superSubject: String?
-    /// The alternative name that is a client's identity; `nil` for the subject.
+    /// The kind of subject alternative name that identifies a client, or `nil` to use the certificate's subject.
     var identityName: AlternativeName.Kind?
-    /// Whether the address for clients in this server's line `server.N` is passed over.
+    /// Whether the client address in this server's `server.N` line is ignored.
     var ignoresListedPort = false
 
     var loginFile: String?
-    /// Java's properties, for `${NAME}` in the login file.
+    /// The `-D` Java options, which are used to expand `${NAME}` in the login file.
     var javaProperties: [String: String] = [:]
     var usersFile: String?
     var loginSection: String?
@@ -31,13 +31,14 @@ struct SecuritySettings: Sendable {
     var removesHost = false
     var removesRealm = false
 
-    /// Those that lines `authProvider.N` switch on.
+    /// The authentication schemes that `authProvider.N` lines enable.
     var schemes: [Scheme] = []
     var requiresSASL = false
     var enforces = false
     var enforcedSchemes: String?
     var openNodes = AccessOptions.OpenNodes.allow
-    /// `nil` for when authentication is enforced.
+    /// Whether sensitive four-letter words are answered only on loopback. If `nil`, they are restricted whenever
+    /// authentication is enforced.
     var tellsOnlyLoopback: Bool?
     var audits = false
     var auditFile: String?
@@ -51,7 +52,7 @@ struct SecuritySettings: Sendable {
     }
 }
 
-/// The same for the connections between the servers of an ensemble.
+/// The TLS and SASL settings for connections between the servers of an ensemble.
 struct PeerSecuritySettings: Sendable {
     var dialsWithTLS = false
     var unifiesPorts = false
@@ -60,7 +61,8 @@ struct PeerSecuritySettings: Sendable {
     var requiresLogin = false
     var serverSection: String?
     var learnerSection: String?
-    /// `nil` for when servers prove who they are, and their list is fixed.
+    /// Whether servers without a `server.N` line are refused. If `nil`, they are refused when servers must authenticate
+    /// and reconfiguration is disabled.
     var refusesUnlisted: Bool?
 
     var servesTLS: Bool { dialsWithTLS || unifiesPorts }
@@ -76,11 +78,11 @@ extension ServerConfiguration {
     /// Where clients connect with TLS only; `nil` without such a port.
     package var secureEndpoint: (host: String, port: Int)? { security.securePort.map { (secureAddress, $0) } }
 
-    /// Where clients connect to ``ZooKeeperServer/port``.
+    /// The address on which ``ZooKeeperServer/port`` listens.
     var mainAddress: String { hasPlainPort || !hasSecurePort ? clientAddress : secureAddress }
 }
 
-/// What is wrong with a key, or with its absence.
+/// An error about an invalid or missing configuration key.
 struct KeyProblem: Error, CustomStringConvertible {
     let key: String
     let description: String

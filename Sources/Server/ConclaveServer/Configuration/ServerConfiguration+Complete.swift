@@ -1,10 +1,10 @@
 public import ConclaveCore
 
 extension ServerConfiguration {
-    /// Makes a configuration with everything that can be set; what is left out has its default.
+    /// Creates a configuration in one call. Each parameter sets the property of the same name.
     ///
-    /// Each parameter is the property of the same name. An interval of 0 may have been asked for, so this initialiser turns
-    /// ``purgesAfterSnapshots`` off.
+    /// This initialiser turns ``purgesAfterSnapshots`` off, because it cannot tell an omitted `purgeIntervalSeconds`
+    /// from an explicit 0, which means never to purge.
     public init(
         dataDirectory: String,
         separateLogDirectory: String? = nil,

@@ -2,18 +2,19 @@ import ConclaveConsensus
 import ConclaveCore
 
 extension ServerConfiguration {
-    /// Settles which member of its ensemble a server is, and with that where its clients connect.
+    /// Sets this server's id, and takes its client address from the matching `server.N` line.
     ///
-    /// Nothing happens to a server that stands alone, or the second time.
-    /// - Returns: sentences about what is odd but can be used.
-    /// - Throws: `.badConfiguration` if there is no such member, or its line contradicts the rest.
+    /// Does nothing for a standalone server, or if this id has already been set.
+    /// - Returns: warnings about settings that are suspicious but usable.
+    /// - Throws: `.badConfiguration` if there is no such member, or its line contradicts other keys.
     package mutating func identify(as id: ServerID) throws(ZooKeeperError) -> [String] {
         guard var settings = ensemble, settings.settledID != id else { return [] }
         guard let member = settings.configuration.member(id) else {
             let listed = settings.configuration.members.map(\.id.description).joined(separator: ", ")
             throw Self.bad("this is server \(id), but only these are listed: \(listed)")
         }
-        // Session ids carry the lowest byte; 255 there would make them look like nodes with a time to live.
+        // Session ids begin with the lowest byte of the server id. The value 255 would make the sessions' ephemeral
+        // nodes look like TTL nodes.
         if extendedTypesEnabled, id.rawValue > 254 || id.rawValue & 0xFF == 0xFF {
             throw Self.bad("extendedTypesEnabled=true: the id of a server must not exceed 254, this one is \(id)")
         }
@@ -36,8 +37,8 @@ extension ServerConfiguration {
             if settings.isChosen.clientPort, clientPort != 0, clientPort != port {
                 throw Self.bad("\(line)the client port \(port) contradicts clientPort=\(clientPort)")
             }
-            // All of the machine's addresses include the listed one.
-            // Another one may be another name of the same.
+            // A wildcard `clientPortAddress` includes the listed host. Any other difference is only a warning, because
+            // the two names may resolve to the same address.
             if settings.isChosen.clientAddress, !HostText.isWildcard(clientAddress), clientAddress != host {
                 warnings.append("\(line)the client address \(host) counts, not clientPortAddress=\(clientAddress)")
             }
@@ -63,32 +64,34 @@ extension ServerConfiguration {
         }
     }
 
-    /// Where a line `server.N` has this server serve clients without TLS; `nil` if it says nothing, or nothing that counts.
+    /// Returns the plaintext client address in a `server.N` line, or `nil` if the line has none or it is ignored.
     private func plainAddress(listedFor member: EnsembleMember) -> (host: String, port: Int)? {
         guard let host = member.clientHost, let port = member.clientPort, !security.ignoresListedPort,
             !host.contains(";")
         else { return nil }
-        // Two addresses can have the same port.
+        // A listed port equal to the secure port means the secure port, unless the two are on different addresses.
         let isElsewhere = security.secureAddress.map {
             $0 != host && !HostText.isWildcard($0) && !HostText.isWildcard(host)
         }
         return port == security.securePort && isElsewhere != true ? nil : (host, port)
     }
 
-    /// What a reconfiguration is to do to this server's file, given its new line.
+    /// Decides how a reconfiguration rewrites the client port keys in this server's file, given its new `server.N`
+    /// line.
     ///
-    /// Whoever may reconfigure must not open a server that has TLS to clients without it, nor move its plain port.
+    /// On a server with TLS, a client that may reconfigure must not be able to open a plaintext port or to move it.
     func clientLines(after member: EnsembleMember?) -> StaticFile.ClientLines {
         guard let (host, port) = member.flatMap(plainAddress) else { return .kept }
         guard hasSecurePort else { return .dropped }
         if hasPlainPort, port == clientPort, host == clientAddress || HostText.isWildcard(clientAddress) {
             return .kept
         }
-        // What the line said at the start has to go into the file.
+        // Keep the plaintext address that the `server.N` line gave at startup by writing it to the main file.
         return .pinned(ensemble?.me.flatMap(plainAddress))
     }
 
-    /// A warning if this server has TLS, and its new line says something else about the plain port than what is so.
+    /// Returns a warning if this server uses TLS and its new `server.N` line disagrees with the plaintext port that is
+    /// open.
     func plainPortWarning(after member: EnsembleMember?) -> String? {
         guard let member, hasSecurePort else { return nil }
         if case .pinned = clientLines(after: member) {
@@ -106,7 +109,7 @@ extension ServerConfiguration {
         ZooKeeperError(.badConfiguration, message: sentence)
     }
 
-    /// What to say of an address for clients that no other machine reaches; the end of that warning.
+    /// Returns the text of the warning that other machines cannot reach the client address.
     package static func onlyLocal(_ address: String) -> String {
         "clients of other machines cannot connect to \(address); clientPortAddress=0.0.0.0 lets them"
     }

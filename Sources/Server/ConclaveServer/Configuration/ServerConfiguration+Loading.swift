@@ -3,12 +3,12 @@ import ConclaveCore
 import ConclaveSystem
 
 extension ServerConfiguration {
-    /// Reads a configuration file and, for a member of an ensemble, the files that go with it: the list of servers if
-    /// it stands in a file of its own (`dynamicConfigFile`), a change that was under way (`<file>.dynamic.next`), and
-    /// the number of this server (`myid` in the data directory). Blocks.
+    /// Reads a configuration file, blocking on file I/O.
     ///
-    /// Relative paths start at the working directory. Nothing is written.
-    /// - Returns: as ``parse(text:file:)``.
+    /// For an ensemble member it also reads the server list named by `dynamicConfigFile`, a pending reconfiguration in
+    /// `<file>.dynamic.next`, and the server's id from `myid` in the data directory. Relative paths start at the
+    /// working directory. Nothing is written.
+    /// - Returns: the configuration and its warnings, as described for ``parse(text:file:)``.
     /// - Throws: ``ZooKeeperError/Code/badConfiguration``; the message names file, line, key, value and what is
     ///   allowed.
     public static func load(
@@ -19,9 +19,8 @@ extension ServerConfiguration {
         return (loaded.configuration, warnings)
     }
 
-    /// Settles which member of its ensemble a server is: the one that the settings name, or else the one that the file
-    /// `myid` in its data directory names, a whole number in the first line. Nothing happens to a server that stands
-    /// alone, or the second time. Blocks.
+    /// Determines this server's id from the settings, or else from the first line of `myid` in the data directory. Does
+    /// nothing for a standalone server or on a repeated call. Blocks on file I/O.
     package mutating func identify() throws(ZooKeeperError) -> [String] {
         guard let ensemble else { return [] }
         if let id = ensemble.myID { return try identify(as: id) }
@@ -32,7 +31,7 @@ extension ServerConfiguration {
         do throws(ZooKeeperError) {
             return try identify(as: id)
         } catch {
-            // What contradicts another line names that line itself.
+            // Blame `myid` only if the id is not listed. Other errors already name the setting at fault.
             guard ensemble.configuration.member(id) == nil else { throw error }
             throw ZooKeeperError(.badConfiguration, message: "\(idPath): \(error.message)")
         }
@@ -40,7 +39,7 @@ extension ServerConfiguration {
 
     var idPath: String { dataDirectory + (dataDirectory.hasSuffix("/") ? "" : "/") + "myid" }
 
-    /// `nil` if there is no file `myid`. Blocks.
+    /// Reads the id from `myid`, or returns `nil` if the file does not exist. Blocks on file I/O.
     func storedID() throws(ZooKeeperError) -> ServerID? {
         guard let bytes = try Self.read(idPath) else { return nil }
         let lines = Properties.text(of: bytes)
@@ -53,15 +52,16 @@ extension ServerConfiguration {
         return ServerID(rawValue: number)
     }
 
-    /// Takes the folders that Apache's server has made of the same lines, if they are there: it takes quotes and comments for a
-    /// part of a name, and every file for ISO 8859-1. The data would seem to be gone otherwise.
+    /// Uses the directories that Apache's server created from the same lines, if they exist. Apache's server treats
+    /// quotes and comments as part of a name and reads the file as ISO 8859-1, so its data would otherwise appear to be
+    /// gone.
     mutating func takeFolders(of parser: ConfigurationParser) -> [String] {
         var warnings: [String] = []
         func folder(_ key: String, _ meant: String?) -> String? {
             guard let written = parser.folders[key], let meant else { return meant }
             let asJava = String(String.UnicodeScalarView(written.utf8.lazy.map { Unicode.Scalar($0) }))
             var disk = FileDisk()
-            // What cannot be looked at is nobody's data.
+            // A path that cannot be accessed is treated as missing.
             guard let found = [written, asJava].first(where: { $0 != meant && (try? disk.exists($0)) == true }) else {
                 return meant
             }

@@ -4,15 +4,14 @@ import ConclaveReplica
 extension ServerConfiguration {
     /// Reads the text of a configuration file in Apache ZooKeeper's format (Java properties).
     ///
-    /// The keys are those of Apache's `zoo.cfg`; each may bear the prefix `zookeeper.` of the Java property with the
-    /// same meaning. Of a key given twice the last counts. A file that names further files (`dynamicConfigFile`) is
-    /// read with ``load(file:)``.
+    /// The keys are those of Apache's `zoo.cfg`, optionally with the prefix `zookeeper.` of Java system properties. If
+    /// a key is repeated, the last line wins. Use ``load(file:)`` for a file that sets `dynamicConfigFile`.
     ///
     /// - Parameters:
-    ///   - text: what is in the file.
-    ///   - file: its name, for messages.
-    /// - Returns: the configuration, and a sentence for every line that has no effect (unknown key, key given again,
-    ///   key of Apache's server without a counterpart here) and for every setting that gives up a guarantee.
+    ///   - text: the contents of the file.
+    ///   - file: the file name to use in messages.
+    /// - Returns: the configuration, with a warning for every unknown, repeated or unsupported key and for every
+    ///   setting that weakens a guarantee.
     /// - Throws: ``ZooKeeperError/Code/badConfiguration``; the message names file, line, key, value and what is
     ///   allowed.
     public static func parse(
@@ -63,7 +62,7 @@ extension ServerConfiguration {
 }
 
 extension ServerConfiguration {
-    /// As the file has them.
+    /// Exposes the throttle's `Int64` interval as the `Int` that the key table needs.
     var throttleFillMilliseconds: Int {
         get { Int(connectionThrottle.fillMilliseconds) }
         set { connectionThrottle.fillMilliseconds = Int64(newValue) }

@@ -1,18 +1,18 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// The lines of a file that say who belongs to an ensemble: `server.N`, `group.N` and `weight.N`.
+/// Parses the lines that define an ensemble's members: `server.N`, `group.N` and `weight.N`.
 struct ServerList {
     typealias Entry = Properties.Entry
 
     struct Server {
         let entry: Entry
         let member: EnsembleMember
-        /// Whether the line says where clients connect, and not only at which port.
+        /// Whether the line gives a host for clients as well as a port.
         let namesClientHost: Bool
     }
 
-    /// In the order of the file; of two lines for one server the later.
+    /// The servers in file order. If an id is repeated, the later line wins.
     private(set) var servers: [Server] = []
     private var groups: [(entry: Entry, group: EnsembleConfiguration.Group)] = []
     private var weights: [(entry: Entry, weight: EnsembleConfiguration.Weight)] = []
@@ -22,10 +22,10 @@ struct ServerList {
         key.hasPrefix("server.") || key.hasPrefix("group.") || key.hasPrefix("weight.")
     }
 
-    /// The first line that only hierarchical quorums have.
+    /// The first `group.N` or `weight.N` line, or `nil` if the quorum is not hierarchical.
     var hierarchy: Entry? { groups.first?.entry ?? weights.first?.entry }
 
-    /// Takes a line whose key this list knows.
+    /// Parses a `server.N`, `group.N` or `weight.N` line.
     mutating func take(_ entry: Entry, _ reader: ValueReader) throws(ZooKeeperError) {
         let id = try Self.number(after: ".", entry, reader)
         do throws(EnsembleConfigurationError) {
@@ -71,7 +71,7 @@ struct ServerList {
         }
     }
 
-    /// A line without blanks, and without separators behind which nothing follows: Apache's server passes over both.
+    /// Removes whitespace and trailing separators from a server line, because Apache's server ignores both.
     private static func tidied(_ text: String) -> String {
         let parts = text.filter { !$0.isWhitespace }.split(separator: ";", omittingEmptySubsequences: false).map {
             part in
@@ -108,7 +108,7 @@ extension Substring {
     }
 }
 
-/// What is odd about a list, although it can be used.
+/// Warns about a server list that is usable but probably a mistake.
 extension ServerList {
     mutating func warn(_ configuration: EnsembleConfiguration, _ reader: inout ValueReader) {
         let line = servers.first?.entry.line ?? 0
@@ -119,7 +119,7 @@ extension ServerList {
         } else if voters % 2 == 0, !configuration.isHierarchical {
             reader.warn(line, "\(voters) voters survive as many failures as \(voters - 1) do")
         }
-        // Each with each: an ensemble has at most 1,024 members.
+        // Comparing all pairs is affordable, because an ensemble has at most 1,024 members.
         for (number, server) in servers.enumerated() {
             let earlier = servers[..<number]
             let id = server.member.id
@@ -128,7 +128,7 @@ extension ServerList {
             }) {
                 reader.warn(server.entry.line, "server.\(id) has an address of server.\(other.member.id)")
             }
-            // Servers make session ids of the lowest byte of their number, the time and a counter.
+            // A session id consists of the lowest byte of the server id, the time and a counter.
             if let other = earlier.first(where: { $0.member.id.rawValue & 0xFF == id.rawValue & 0xFF }) {
                 let text = "the ids \(other.member.id) and \(id) end in the same byte"
                 reader.warn(server.entry.line, text + ": sessions of the two servers can collide")

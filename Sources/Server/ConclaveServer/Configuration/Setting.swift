@@ -1,8 +1,9 @@
-/// A line of a file together with the key that it means.
+/// An entry of a configuration file, together with the definition of its key.
 struct Setting: Sendable {
     let key: ConfigurationKey
     let entry: Properties.Entry
-    /// As the key's, but for a line with the prefix of Java's properties, whose value Apache's server never looks at.
+    /// How strictly the value is parsed. A line with the prefix `zookeeper.` is always parsed leniently, because
+    /// Apache's server ignores such a line and starts whatever its value is.
     let reading: ConfigurationKey.Reading
 
     init(_ entry: Properties.Entry, _ key: ConfigurationKey) {
@@ -21,7 +22,7 @@ struct Setting: Sendable {
         name.hasPrefix(ConfigurationKey.prefix) && !key.name.hasPrefix(ConfigurationKey.prefix)
     }
 
-    /// The value as a number: in a property of Java `0x10`, `#10` and `020` are 16.
+    /// The value as a number. Java properties also allow hexadecimal and octal, so `0x10`, `#10` and `020` are all 16.
     var number: Int? {
         guard reading == .property else { return Int(value) }
         let isNegative = value.hasPrefix("-")
@@ -33,16 +34,16 @@ struct Setting: Sendable {
             radix = base
             break
         }
-        // A second sign would be taken by the conversion.
+        // Require a digit first, because `Int.init` would accept a second sign.
         guard digits.first?.isHexDigit == true, let number = Int(digits, radix: radix) else { return nil }
         return isNegative ? -number : number
     }
 }
 
 extension Properties.Entry {
-    /// The value without what people put around it: quotes, a comment behind it, blanks that do not break.
+    /// The value without surrounding quotes, a trailing comment or invisible spaces.
     ///
-    /// The format knows none of that. It belongs to the value as Apache's server reads it.
+    /// The properties format gives these no special meaning, so Apache's server treats them as part of the value.
     var bareValue: String {
         let text = Self.trimmed(value[...])
         if let open = text.first, let close = Self.quotes[open], let end = text.dropFirst().firstIndex(of: close) {
@@ -65,7 +66,7 @@ extension Properties.Entry {
     ]
 
     private static func trimmed(_ text: Substring) -> Substring {
-        // Among them the mark of byte order and the blank without width, which do not count as white space.
+        // Also trim the byte order mark and the zero-width space, which Unicode does not class as whitespace.
         let isBlank = { (character: Character) in
             character.isWhitespace || character == "\u{FEFF}" || character == "\u{200B}"
         }

@@ -1,17 +1,16 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// The main configuration file as a text that the server itself changes: when the ensemble was reconfigured, the list
-/// of servers moves into a file of its own.
+/// Rewrites the main configuration file after a reconfiguration, which moves the server list to a separate file.
 ///
-/// Comments, order and spelling of everything else stay as their author left them; only UTF-16 becomes UTF-8.
+/// All other lines keep their comments, order and spelling. A UTF-16 file is converted to UTF-8.
 struct StaticFile {
-    /// What becomes of the lines that say where clients connect without TLS.
+    /// What the rewrite does with `clientPort` and `clientPortAddress`.
     enum ClientLines {
         case kept
-        /// The list says it.
+        /// The keys are removed, because the server list now gives the client address.
         case dropped
-        /// They count whatever the list says, and get this address if there is one.
+        /// The keys override the server list from now on. If an address is given, they are set to it.
         case pinned((host: String, port: Int)?)
     }
 
@@ -23,7 +22,7 @@ struct StaticFile {
         properties = try Properties(bytes: self.bytes)
     }
 
-    /// Whether the list of servers stands in this file.
+    /// Whether this file contains the server list.
     var holdsList: Bool { properties.entries.contains { ServerList.contains(key: $0.key) } }
 
     /// Whether ``naming(dynamicFile:_:)`` can change the line of a key.
@@ -33,7 +32,7 @@ struct StaticFile {
                 .contains(key)
     }
 
-    /// The file without a list of servers, and with the name of the file that holds it instead.
+    /// Returns the file's contents with the server list replaced by a `dynamicConfigFile` line.
     func naming(dynamicFile path: String, _ clients: ClientLines) -> [UInt8] {
         var (replaced, added) = (["dynamicConfigFile", "peerType"], "")
         switch clients {
@@ -64,8 +63,8 @@ struct StaticFile {
         return result
     }
 
-    /// Lines with what ends them. Their numbers are those of the characters' lines: neither encoding has other bytes
-    /// that look like the end of a line.
+    /// Splits the bytes into lines, keeping the line endings. The line numbers match those of the decoded text, because
+    /// in UTF-8 and ISO 8859-1 no other character contains a CR or LF byte.
     private func naturalLines() -> [ArraySlice<UInt8>] {
         var lines: [ArraySlice<UInt8>] = []
         var start = 0
@@ -83,7 +82,7 @@ struct StaticFile {
         return lines
     }
 
-    /// A value that Java reads back as it was, whatever it takes the file's encoding for.
+    /// Escapes a value to plain ASCII, so that Java reads it back unchanged whichever encoding it assumes.
     static func escaped(_ value: String) -> String {
         var result = ""
         for unit in value.utf16 {

@@ -2,8 +2,8 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveTLS
 
-/// The values of the keys `ssl.…` or `ssl.quorum.…` as they are written. They are judged only if TLS is used, and then
-/// strictly: a slip of the pen must not switch a check off.
+/// The raw values of the `ssl.…` or `ssl.quorum.…` keys. They are validated only if TLS is used, and then strictly, so
+/// that a typo cannot disable a check.
 struct TLSKeys: Sendable {
     struct Store: Sendable {
         var location: String?
@@ -17,7 +17,7 @@ struct TLSKeys: Sendable {
     let prefix: String
     var keyStore = Store()
     var certificateFile: String?
-    /// With what this server dials others, if not with the key above.
+    /// An optional key store for outgoing connections to other servers. `keyStore` is used if it is not set.
     var clientKeyStore = Store()
     var clientCertificateFile: String?
     var trustStore = Store()
@@ -55,9 +55,10 @@ struct TLSKeys: Sendable {
         return settings
     }
 
-    /// For the ports between servers, and for dialling them if that has a key of its own.
+    /// Returns the TLS settings for accepting other servers, and separate settings for connecting to them if
+    /// `clientKeyStore` is set.
     ///
-    /// - Parameter hosts: those of this server's line.
+    /// - Parameter hosts: the hosts in this server's `server.N` line.
     func settings(ofServerAt hosts: [String]) throws(KeyProblem) -> (accepting: TLSSettings, dialling: TLSSettings?) {
         var accepting = try settings()
         let (hosts, isAsked) = (
@@ -74,13 +75,13 @@ struct TLSKeys: Sendable {
         return (accepting, dialling)
     }
 
-    /// Whether the certificate of who connects must be for its host.
+    /// Returns whether the certificate of a connecting peer must match that peer's host.
     func verifiesDialler() throws(KeyProblem) -> Bool {
         let isWanted = try flag(clientHostVerification, "clientHostnameVerification") ?? isForQuorum
         return try flag(hostVerification, "hostnameVerification") != false && isWanted
     }
 
-    /// Words with commas between them.
+    /// Splits a list at commas and whitespace.
     static func list(_ text: String?) -> [String] {
         (text ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
     }
@@ -108,7 +109,7 @@ struct TLSKeys: Sendable {
             guard let highest = known[highestProtocol] else { throw problem("protocol", "must be TLSv1.2 or TLSv1.3") }
             return .tls12...highest
         }
-        // Older ones may be named, and are not spoken.
+        // Versions older than TLS 1.2 may be listed but are ignored.
         let named = Self.list(enabledProtocols).compactMap { known[$0] }
         guard let lowest = named.min(), let highest = named.max() else {
             throw problem("enabledProtocols", "must name TLSv1.2 or TLSv1.3")

@@ -1,19 +1,19 @@
 import ConclaveCore
 
-/// Turns the values of one file into settings, and keeps what its user should be told.
+/// Parses the values of one configuration file and collects warnings for the operator.
 struct ValueReader {
     typealias Entry = Properties.Entry
 
     /// The name of the file, for messages.
     let file: String
-    /// Sentences, each with file and line.
+    /// The warnings so far, each starting with its file and line.
     private(set) var warnings: [String] = []
-    /// Where the entries come from that have a line beyond those of the file.
+    /// Maps the artificial line numbers of entries from the environment to the names of their variables.
     var origins: [Int: String] = [:]
 
     init(file: String) { self.file = file }
 
-    /// Does what a key does, save for keys with a form of their own: those come back.
+    /// Applies a setting to `root`. If the key needs custom parsing, returns its case for the caller to handle.
     mutating func apply<Root: Configurable>(
         _ effect: ConfigurationKey.Effect<Root>, of setting: Setting, to root: inout Root
     ) throws(ZooKeeperError) -> Root.Special? {
@@ -62,10 +62,11 @@ struct ValueReader {
     // MARK: Values
 
     static let anyInt32 = Int(Int32.min)...Int(Int32.max)
-    /// As many as can be expressed in bytes.
+    /// The range of KiB values that do not overflow when converted to bytes.
     static let anyKibibytes = Int.min...(Int.max >> 10)
 
-    /// - Returns: `nil` if the value is none and the default counts, as for a property of Java.
+    /// Parses a number. For an invalid Java property it warns and returns `nil`, so that the default applies. For an
+    /// invalid file key it throws.
     mutating func number(
         _ setting: Setting, in range: ClosedRange<Int>, unit: String
     ) throws(ZooKeeperError) -> Int? {
@@ -78,14 +79,14 @@ struct ValueReader {
         return nil
     }
 
-    /// Says that the default counts because of a rule that a value breaks.
+    /// Warns that a value breaks `rule` and that the default is used instead.
     mutating func warnOfDefault(_ setting: Setting, _ rule: String) {
         let isWrapped = setting.entry.bareValue != setting.value
         let hint = isWrapped ? ", without quotes and without a comment behind it" : ""
         warn(setting.line, "\(setting.name)=\(setting.value) has no effect, the default counts: it \(rule)\(hint)")
     }
 
-    /// A number that is raised to the least one that makes sense.
+    /// Parses a number, and raises it to `minimum` with a warning if it is lower.
     mutating func raised(_ setting: Setting, to minimum: Int, unit: String) throws(ZooKeeperError) -> Int? {
         guard let count = try number(setting, in: Self.anyInt32, unit: unit) else { return nil }
         if count < minimum { warn(setting.line, "\(setting.name)=\(count) is raised to the minimum, \(minimum)") }
@@ -104,8 +105,8 @@ struct ValueReader {
         }
     }
 
-    /// Whether a value is exactly the word that counts. What Apache's server does not take for it must not be taken here
-    /// either: such words give protection up.
+    /// Returns whether the value is exactly `word`. These settings disable safeguards, so a spelling that Apache's
+    /// server ignores must be ignored here too.
     private mutating func isWord(_ word: String, _ setting: Setting) -> Bool {
         let opposite = word == "no" ? "yes" : "no"
         if setting.value == word, !setting.hasPrefix { return true }
@@ -117,7 +118,7 @@ struct ValueReader {
         return false
     }
 
-    /// Seconds; hours in the file unless a letter says something else. 0 for never.
+    /// Parses an interval and returns it in seconds, or 0 for never. A value without a unit suffix is in hours.
     func interval(_ setting: Setting) throws(ZooKeeperError) -> Int {
         let units: [Character: Int] = ["d": 86_400, "h": 3600, "m": 60, "s": 1]
         let unit = setting.value.last.flatMap { units[$0] }
@@ -139,17 +140,17 @@ struct ValueReader {
 
     // MARK: Messages
 
-    /// For the start of a message: `file:line`, or a variable.
+    /// Returns a location for the start of a message: `file:line`, or the name of an environment variable.
     func place(_ line: Int) -> String { origins[line] ?? "\(file):\(line)" }
 
-    /// For the middle of a sentence: `line 3`, or a variable.
+    /// Returns a location for the middle of a sentence: `line 3`, or the name of an environment variable.
     func mention(_ line: Int) -> String { origins[line] ?? "line \(line)" }
 
     mutating func warn(_ line: Int, _ sentence: String) { warnings.append("\(place(line)): \(sentence)") }
 
     mutating func warn(_ sentence: String) { warnings.append("\(file): \(sentence)") }
 
-    /// A line that cannot be used; the message names file, line, key and value.
+    /// Returns the error for an invalid entry. The message names the file, line, key and value.
     func bad(_ entry: Entry, _ sentence: String, hidingValue: Bool = false) -> ZooKeeperError {
         let value = hidingValue ? "(hidden)" : entry.value
         return error(at: entry.line, "\(entry.key)=\(value): \(sentence)")

@@ -1,11 +1,11 @@
 import ConclaveCore
 import ConclaveReplica
 
-/// Decides which clients get a connection, and what the log says of those that are turned away.
+/// Enforces the limits on client connections, and rate-limits the log messages about refused clients.
 struct ConnectionLimits {
     enum Verdict: Equatable {
         case admitted
-        /// - Parameter line: for the log, unless there has just been one.
+        /// - Parameter line: the message to log, or `nil` if it is suppressed by the rate limit.
         case refused(line: String?)
     }
 
@@ -13,10 +13,10 @@ struct ConnectionLimits {
     private var refusals = LogRateLimiter.rare
     private var clientsAhead = LogRateLimiter.rare
 
-    /// An admitted connection counts until ``closed(from:)``.
+    /// Admits or refuses a new connection. An admitted connection counts towards the limits until ``closed(from:)``.
     /// - Parameters:
-    ///   - open: the connections of all addresses, and their TLS handshakes.
-    ///   - limits: those in force; 0 for none.
+    ///   - open: the total number of connections, including those in a TLS handshake.
+    ///   - limits: the current limits, where 0 means unlimited.
     mutating func accept(from address: String, open: Int, _ limits: (perAddress: Int, total: Int), now: Instant)
         -> Verdict
     {
@@ -38,13 +38,13 @@ struct ConnectionLimits {
         counts[address] = count > 1 ? count - 1 : nil
     }
 
-    /// - Returns: the begin of a line for the log, unless there has just been one.
+    /// Counts refused connections. Returns the start of a log message, or `nil` if the rate limit suppresses it.
     mutating func refused(_ count: Int, now: Instant) -> String? {
         refusals.happened(count, now: now).map { "refused \($0) connection\($0 == 1 ? "" : "s")" }
     }
 
-    /// A client that has seen a higher zxid is usual at a follower that lags. After a loss of data it tries for ever, and only the log
-    /// can tell why.
+    /// Returns the log level for closing a connection. A client that has seen a higher zxid is normal at a lagging
+    /// follower, but after data loss it retries forever. That case is therefore logged occasionally at the info level.
     mutating func level(ofClosingFor reason: DropReason, now: Instant) -> EventLevel {
         if case .clientIsAhead = reason, clientsAhead.allows(now: now) { .info } else { .debug }
     }

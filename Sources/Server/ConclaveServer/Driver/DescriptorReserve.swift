@@ -1,14 +1,15 @@
 import ConclaveSystem
 
-/// How many of the process's file descriptors are kept from those who connect.
+/// The numbers of file descriptors that incoming connections may not use.
 ///
-/// A server that cannot open its next log file has to end, and one that cannot reach the others is alone; a client that finds no
-/// place goes to another server. So clients leave room for servers and storage, and servers for storage.
+/// A server that cannot open its next log file must stop, and a server that cannot connect to its peers is isolated,
+/// whereas a refused client just tries another server. Clients therefore leave descriptors for peers and storage, and
+/// peers leave descriptors for storage.
 struct DescriptorReserve: Equatable {
-    /// Logs, snapshots, epochs and what is read for learners need less than ten at a time. With 512 descriptors and more it is 64,
-    /// for several servers in one process and whatever else that opens.
+    /// The descriptors reserved for storage, which needs fewer than ten at a time. With a limit of 512 or more the
+    /// reserve is 64, which allows for several servers and other code in the same process.
     let storage: Int
-    /// The same again for connections between servers.
+    /// The storage reserve plus an equally large reserve for connections between servers.
     var storageAndServers: Int { 2 * storage }
     /// How many of the servers' descriptors each of the two HTTP ports may use, so that a server that is full of
     /// clients still answers health checks and metrics. Half of those descriptors remain for the servers.

@@ -2,14 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// How a server ended, for everybody who waits for it.
+/// Lets any number of tasks wait for a server to terminate and release its resources.
 final class Ending: Sendable {
-    /// The error that ended it; `nil` if it was asked to.
+    /// The error that terminated the server, or `nil` if it was stopped on request.
     let outcome = OneShot<ZooKeeperError?>()
     private let isReleasing = Atomic(false)
     private let isReleased = OneShot<Void>()
 
-    /// Runs the clean-up in whoever comes first; the others wait for it.
+    /// Runs the cleanup `body` for the first caller only. Later callers wait until it has finished.
     func releaseOnce(_ body: @Sendable () async -> Void) async {
         guard !isReleasing.exchange(true, ordering: .relaxed) else { return await isReleased.outcome() }
         await body()

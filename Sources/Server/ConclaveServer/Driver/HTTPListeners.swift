@@ -9,15 +9,15 @@ extension HTTPListener {
     }
 }
 
-/// The HTTP ports of a server. It does without one that cannot be opened: its clients matter more.
+/// The admin port and the metrics port. If either cannot be opened, the server starts without it, because serving
+/// clients matters more.
 struct HTTPListeners: Sendable {
     private(set) var admin: HTTPListener?
     private(set) var metrics: HTTPListener?
 
     var ports: (admin: Int?, metrics: Int?) { (admin?.port, metrics?.port) }
 
-    /// Blocks while names are resolved and keys are read.
-    /// - Returns: warnings.
+    /// Opens the configured ports and returns warnings. Blocks while it resolves names and reads TLS keys.
     mutating func open(_ configuration: ServerConfiguration) -> [String] {
         let settings = configuration.http
         var warnings: [String] = []

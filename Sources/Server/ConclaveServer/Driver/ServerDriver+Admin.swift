@@ -9,14 +9,14 @@ import ConclaveWire
 
 /// Everything that admin commands, console and metrics get from the server.
 extension ServerDriver: AdminHost {
-    /// Complete when the ports for clients are open.
+    /// The settings for the admin module. The port numbers are valid only once the client ports are open.
     var adminConfiguration: AdminConfiguration {
         let (http, ensemble) = (configuration.http, configuration.ensemble)
         var admin = AdminConfiguration(
             dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory)
         (admin.http, admin.port, admin.securePort) = (http, port, securePort)
         admin.words = WordCommands.words.filter(configuration.fourLetterWords.allows)
-        // With this word, clients of read-only servers find those that have a quorum.
+        // Clients of a read-only server use `isro` to find a server that has a quorum, so it must be allowed.
         if ensemble?.readOnlyModeEnabled == true { admin.words.insert("isro") }
         admin.hostNames = TLSKeys.list(http.hosts) + [http.adminAddress, http.metricsAddress].compactMap(\.self)
         admin.hostNames += ensemble?.me?.addresses.map(\.host) ?? []

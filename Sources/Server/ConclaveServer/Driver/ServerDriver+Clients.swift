@@ -7,7 +7,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Clients' connections: who gets one, and what comes on it.
+/// Accepts client connections and moves bytes between them and the replica's state machine.
 extension ServerDriver {
     func accept(_ socket: Socket, _ peer: SocketAddress?, isSecure: Bool) {
         let address = peer?.javaHost ?? "local"
@@ -33,7 +33,8 @@ extension ServerDriver {
         let link = ClientLink(id: id, address: address, tls: tls, driver: self)
         do throws(SystemError) {
             var options = Connection.Options()
-            // The machine bounds what waits: one answer, however long, and some more. This only stops what got past it.
+            // The state machine already limits pending output to one reply of any size plus a margin. This limit is
+            // only a backstop.
             options.outputLimitBytes = 2 * Limits.answer.value
             link.connection = try Connection(
                 loop: loop, socket: socket, peerAddress: peer, delegate: link, options: options, tls: tls)
@@ -50,7 +51,7 @@ extension ServerDriver {
     }
 
     func received(_ bytes: Span<UInt8>, on id: ConnectionID) {
-        // The process may have paused since the turn began, and a lease have ended meanwhile.
+        // Read the clock again, because the process may have paused during this turn and a lease may have expired.
         replica.received(bytes, on: id, at: exactMoment)
     }
 
@@ -67,7 +68,8 @@ extension ServerDriver {
         comeBack()
     }
 
-    /// Moves output from the machine to a connection, unless the connection has enough already.
+    /// Moves pending output from the state machine to a connection, unless the connection's send buffer is above the
+    /// high-water mark.
     func flush(_ id: ConnectionID) {
         guard let connection = connections[id]?.connection,
             connection.pendingBytes < Self.connectionHighWaterBytes
@@ -75,7 +77,7 @@ extension ServerDriver {
         replica.flush(id) { bytes, mayKeep in
             if mayKeep { connection.send(handingOver: bytes) } else { connection.send(bytes.span) }
         }
-        // Whatever the system does not take now, it reports when it has.
+        // Try to send now. If the socket does not take everything, the connection reports later that it has drained.
         if connection.pendingBytes >= Self.connectionHighWaterBytes { connection.flush() }
         if connection.pendingBytes < Self.connectionHighWaterBytes { replica.handle(.drained, on: id, at: moment) }
     }
@@ -98,7 +100,7 @@ extension ServerDriver {
         }
     }
 
-    /// Clients were turned away for want of descriptors.
+    /// Records that clients were refused because file descriptors ran short.
     func refused(_ count: Int, _ errno: Errno) {
         replica.handle(.connectionsRejected(count), at: moment)
         guard let refused = limits.refused(count, now: loop.now) else { return }
@@ -110,16 +112,16 @@ extension ServerDriver {
     }
 }
 
-/// One client's connection, as the loop knows it.
+/// Forwards the events of one client connection to the ``ServerDriver``.
 final class ClientLink: ConnectionDelegate {
     let id: ConnectionID
     let address: String
     let tls: TLSEngine?
     var login: KerberosConversation?
     private var hasSpoken = false
-    // Weak: a connection may tell its end after the server has gone.
+    // The reference is weak because a connection may report its closing after the driver has been released.
     private weak var driver: ServerDriver?
-    // Set directly after the link is made, before anything can call it.
+    // Set immediately after initialisation, before any delegate method can be called.
     var connection: Connection!
 
     init(id: ConnectionID, address: String, tls: TLSEngine?, driver: ServerDriver) {

@@ -6,48 +6,49 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveTransport
 
-/// Drives a ``ReplicaMachine``: sockets on an event loop, storage threads, clocks. What has to be decided, the machine decides.
+/// Connects a ``ReplicaMachine``, which makes all decisions, to real sockets, storage threads and clocks.
 ///
-/// Lives on its loop. Everything that happens is told to the machine at once; what it wants done is done at the end of the loop's turn,
-/// so that one sync and one system call for each connection serve everything that came in the meantime.
+/// The driver is confined to its event loop. It passes each event to the machine immediately, but performs the
+/// resulting actions at the end of the loop's turn. One sync, and one write for each connection, then cover all
+/// requests of that turn.
 final class ServerDriver {
     /// Above this many unsent bytes a connection gets nothing more from the machine until it has drained.
     static let connectionHighWaterBytes = 1 << 20
-    /// How often connections are served again within one turn.
+    /// The maximum number of times that the machine's output is processed in one turn of the event loop.
     private static let roundsPerTurn = 5
 
     let loop: EventLoop
     private(set) var configuration: ServerConfiguration
     var replica: ReplicaMachine
-    /// What the machine has asked for and is not done yet.
+    /// The actions that the machine has requested and the driver has not yet performed.
     var output = ReplicaOutput()
     var storageStatistics = StorageStatistics()
     var connections: [ConnectionID: ClientLink] = [:]
-    /// One for each address that clients connect to.
+    /// The client listeners, one for each address and port.
     private var listeners: [Listener] = []
     private var worker: StorageWorker?
     var peers: PeerNetwork?
-    /// When storage was given the snapshot that it writes.
+    /// When the current snapshot was started, for measuring its duration.
     private var snapshotStart = Instant.start
     private var timer: (token: TimerToken, deadline: Instant)?
     var limits = ConnectionLimits()
     let security: ServerSecurity
     let audit: AuditLog?
-    /// Clients that the machine has not heard of yet.
+    /// The client connections that are still in their TLS handshake and not yet known to the machine.
     let handshakes: TLSAcceptor
     let securityWatch: SecurityWatch
     private(set) lazy var monitor = Monitor(self, on: loop, adminConfiguration)
-    /// The ports for clients, if there are such.
+    /// The plaintext and TLS client ports. Each is `nil` if it is not open.
     private(set) var port: Int?
     private(set) var securePort: Int?
     private var isStopping = false
     private var isKilled = false
-    /// Hears of every change of role, for whoever waits for the server to serve.
+    /// Called on every change of role, so that tasks can wait until the server is serving.
     var onRole: ((ServingRole) -> Void)?
     let log: ServerLog
     private let ended: @Sendable (ZooKeeperError?) -> Void
 
-    /// - Parameter ended: called once, on the loop, when everything has been written, or with the error that ended the server.
+    /// - Parameter ended: called once, on the loop, when the server has shut down. It receives the fatal error, if any.
     init(
         loop: EventLoop, configuration: ServerConfiguration, security: ServerSecurity, audit: AuditLog?,
         replica: ReplicaMachine, log: ServerLog,
@@ -65,15 +66,15 @@ final class ServerDriver {
         self.ended = ended
     }
 
-    /// The moment of this turn of the loop.
+    /// The current time, using the monotonic clock reading that the event loop has cached for this turn.
     var moment: Moment { Moment(loop.now, wallTime) }
-    /// The moment of the call.
+    /// The current time, read afresh from the system clocks.
     var exactMoment: Moment { Moment(SystemClock.now(), wallTime) }
     private var wallTime: WallTime { configuration.timeOfDay?() ?? SystemClock.wallTime() }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
-    /// Begins to serve. On the loop.
+    /// Starts the listeners and the state machine. Must be called on the event loop.
     func start(worker: StorageWorker, sockets: Sockets, severed: Set<UInt16>) throws(SystemError) {
         self.worker = worker
         loop.enableSpinWait()
@@ -82,7 +83,7 @@ final class ServerDriver {
             let peers = PeerNetwork(
                 loop: loop, connectTimeoutMilliseconds: Int64(ensemble.connectTimeoutMilliseconds),
                 keepsAlive: ensemble.keepsConnectionsAlive,
-                // As much as a leader keeps for a learner: the longest transaction has to fit.
+                // Use the leader's queue limit for one learner, so that the largest transaction fits.
                 outputLimitBytes: replica.options.learnerQueueBytes, security: security.peers,
                 gatekeeper: security.gatekeeper, members: { [weak self] in self?.replica.listedMembers ?? [] },
                 delegate: self)
@@ -104,11 +105,11 @@ final class ServerDriver {
         try monitor.start(admin: sockets.http.admin, metrics: sockets.http.metrics)
         writeAudit(AuditEntry("serverStart", .success))
         replica.handle(.start, at: exactMoment)
-        // Who waits for the start may ask for the role at once.
+        // Publish the initial role now, because the caller may read it as soon as the start returns.
         performOutput()
     }
 
-    /// See ``ZooKeeperServer/reload(_:)``.
+    /// Reloads certificates and passwords, and applies the settings of `new` that need no restart.
     func reload(_ new: ServerConfiguration?) {
         guard !isStopping else { return }
         securityWatch.lookNow()
@@ -124,7 +125,7 @@ final class ServerDriver {
         securityWatch.stop()
     }
 
-    /// Refuses new clients, lets what is in flight reach the disk, and ends.
+    /// Shuts down gracefully: refuses new clients and lets writes in flight reach the disk.
     func stop() {
         guard !isStopping else { return }
         isStopping = true
@@ -135,7 +136,7 @@ final class ServerDriver {
         for link in connections.values { link.connection.finish() }
     }
 
-    /// Ends at once, whatever is under way.
+    /// Stops immediately and abandons all work in progress.
     func kill() {
         guard !isKilled else { return }
         isKilled = true
@@ -143,7 +144,7 @@ final class ServerDriver {
         stopAccepting()
         peers?.close()
         for link in connections.values { link.connection.close() }
-        // Without one storage has ended, and reported that.
+        // If there is no worker, storage has already stopped and reported it.
         worker?.kill()
     }
 
@@ -151,7 +152,7 @@ final class ServerDriver {
         for link in connections.values { link.connection.reset() }
     }
 
-    /// - Returns: `false` if there is no such session, `nil` if another server decides about it.
+    /// Expires a session now. Returns `false` if it does not exist, and `nil` if another server controls its expiry.
     func expire(_ session: SessionID) -> Bool? { replica.expire(session, at: moment) }
 
     private func finish(_ error: ZooKeeperError?) {
@@ -159,7 +160,7 @@ final class ServerDriver {
         if let timer { loop.cancel(timer.token) }
         timer = nil
         peers?.close()
-        // Who is killed has no last words.
+        // A killed server logs nothing more, like a killed process.
         if error == nil, !isKilled { note(.info, "stopped", .stopped) }
         finishAudit { [ended] in ended(error) }
     }
@@ -197,7 +198,7 @@ final class ServerDriver {
         }
     }
 
-    /// Storage is gone, and with it everything that could be promised: nothing in flight is answered.
+    /// Shuts down after a storage error. Requests in flight get no reply, because their durability is unknown.
     private func fail(_ error: StorageError) {
         let failure = ZooKeeperError(.storageFailure, path: error.file, message: error.description)
         let advice =
@@ -216,8 +217,8 @@ final class ServerDriver {
     private func endTurn() {
         guard !isKilled else { return }
         defer { updateTimer() }
-        // Flushing lets connections go on that were held back by their output, which makes more of it. A few rounds here,
-        // then the others have their turn.
+        // Flushing unblocks connections that were held back by pending output, and they then produce more output. Limit
+        // the rounds so that other connections are not starved.
         for _ in 0..<Self.roundsPerTurn {
             replica.handle(.turn, at: moment)
             guard performOutput() else { return }
@@ -225,7 +226,8 @@ final class ServerDriver {
         comeBack()
     }
 
-    /// - Returns: whether the machine has been told something meanwhile.
+    /// Performs the machine's pending actions.
+    /// - Returns: whether they may have fed new events to the machine, so that another round is needed.
     @discardableResult
     private func performOutput() -> Bool {
         replica.takeOutput(into: &output, endsTurn: true)
@@ -236,7 +238,8 @@ final class ServerDriver {
             if output.isEmpty { output = taken }
         }
         for action in taken.actions { perform(action) }
-        // A commit waits for the followers, who have the longer way: their proposals leave before the own disk is woken.
+        // Send proposals before waking the local disk thread. A commit waits for the followers, whose acknowledgements
+        // take longer.
         if !taken.storage.isEmpty { peers?.flush(taken.actions) }
         for request in taken.storage {
             if case .snapshot(.begin, _) = request { snapshotStart = loop.now }
@@ -262,17 +265,17 @@ final class ServerDriver {
         }
     }
 
-    /// Has the loop turn once more although nothing new has come: for what happens behind the end of a turn, when connections
-    /// send and report that they have drained or are closed.
+    /// Schedules another turn of the event loop. This handles events that arrive after the end of a turn, such as a
+    /// connection that drains or closes while it is sending.
     func comeBack() { loop.schedule(at: loop.now) {} }
 
-    /// Asked in place: reading a property of the machine through this class would copy all of it.
+    /// Takes the machine `inout`, because reading the property through this class would copy the entire machine.
     @inline(never)
     private static func deadline(of replica: inout ReplicaMachine) -> Instant { replica.nextDeadline }
 
     private func updateTimer() {
         let deadline = Self.deadline(of: &replica)
-        // A tick that comes too early does no harm, and some deadlines move with every packet.
+        // Keep an earlier timer. An early tick is harmless, and some deadlines move with every packet.
         if let timer, timer.deadline <= deadline { return }
         if let timer { loop.cancel(timer.token) }
         let token = loop.schedule(at: deadline) { [weak self] in

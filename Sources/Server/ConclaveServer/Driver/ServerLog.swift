@@ -1,19 +1,19 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// Where the events of a server go: to ``ServerConfiguration/onEvent``, if somebody listens.
+/// Delivers a server's log events to ``ServerConfiguration/onEvent``, if that handler is set.
 struct ServerLog: Sendable {
     private let dispatcher: EventDispatcher<ServerEvent>?
-    /// Who speaks, once that is known.
+    /// The server id that is attached to each event, once it is known.
     var server: ServerID?
 
     init(_ listener: (@Sendable (ServerEvent) -> Void)? = nil) { dispatcher = listener.map { EventDispatcher($0) } }
 
     func record(_ event: ServerEvent) { dispatcher?.tell(event.from(server)) }
 
-    /// Nothing follows.
+    /// Signals that no more events will be recorded.
     func finish() { dispatcher?.finish() }
 
-    /// Returns when the listener has heard everything.
+    /// Waits until the handler has received every event.
     func untilHeard() async { await dispatcher?.untilHeard() }
 }

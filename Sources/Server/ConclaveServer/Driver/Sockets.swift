@@ -3,26 +3,26 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveTransport
 
-/// The listening sockets of a server: one for each address that a name leads to.
+/// A server's listening sockets. A host name gets one socket for each address that it resolves to.
 struct Sockets: Sendable {
-    /// All on one port; empty for a server that has no port for clients.
+    /// The sockets of the plaintext client port. Empty if the server has no such port.
     private(set) var clients: [Socket]
-    /// The same for the port that speaks only TLS.
+    /// The sockets of the TLS-only client port. Empty if the server has no such port.
     private(set) var secureClients: [Socket] = []
     private(set) var peers: [(port: PeerPort, socket: Socket)] = []
     private(set) var http = HTTPListeners()
-    /// What the server does without.
+    /// Warnings about optional ports, such as one that could not be opened.
     private(set) var warnings: [String] = []
 
-    /// Takes over sockets that listen where the configuration says.
+    /// Takes ownership of sockets that already listen on the configured addresses.
     init(clients: Socket, peers: [(port: PeerPort, socket: Socket)]) {
         self.clients = [clients]
         self.peers = peers
     }
 
-    /// Opens them all. Blocks while names are resolved.
+    /// Opens all configured ports. Blocks while names are resolved.
     ///
-    /// - Throws: `.badConfiguration` that names the port. None is left open then.
+    /// - Throws: `.badConfiguration`, naming the port. No socket is left open then.
     init(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
         clients = []
         try listenForClientsAndServers(configuration)
@@ -55,7 +55,7 @@ struct Sockets: Sendable {
         }
     }
 
-    /// Observers can do without this server: it starts although they cannot reach it.
+    /// Opens `observerMasterPort`. A failure is only a warning, because observers can use another server.
     private mutating func listenForObservers(_ ensemble: EnsembleSettings) {
         guard let port = ensemble.observerPort, ensemble.me?.role == .participant else { return }
         for host in Set(ensemble.listeningAddresses.map(\.host)).sorted() {
@@ -69,7 +69,7 @@ struct Sockets: Sendable {
         }
     }
 
-    /// Where other servers find this one.
+    /// The addresses on which this server listens for other servers.
     var peerAddresses: [SocketAddress] { peers.compactMap(\.socket.localAddress) }
 
     func close() {
@@ -78,9 +78,10 @@ struct Sockets: Sendable {
         http.close()
     }
 
-    /// Listens at every address that a host has. Those that this machine does not have it does without.
+    /// Listens on every address that `host` resolves to, skipping addresses that do not belong to this machine.
     ///
-    /// - Parameter others: where the server listens already: two names may lead to one address.
+    /// - Parameter others: addresses that are already open. They are skipped, since two names may resolve to one
+    ///   address.
     static func listen(
         _ host: String, _ port: Int, as key: String, backlog: Int? = nil, besides others: [SocketAddress] = []
     ) throws(ZooKeeperError) -> [Socket] {
@@ -100,7 +101,7 @@ struct Sockets: Sendable {
         var missing = SystemError("bind", errno: .addressNotAvailable)
         for address in addresses where !isOpen(address) {
             do throws(SystemError) {
-                // The port that the system chose for the first is that of all.
+                // If the system chose the port for the first address, use the same port for the others.
                 let port = sockets.first?.localAddress?.port ?? number
                 sockets.append(
                     try listen(
@@ -117,9 +118,9 @@ struct Sockets: Sendable {
         return sockets
     }
 
-    /// Listens at one address. `0.0.0.0` stands for all of the machine's as `::` does, those of IPv6 too if it has any.
+    /// Listens on one address. Like `::`, `0.0.0.0` means all addresses of the machine, including any IPv6 addresses.
     ///
-    /// - Parameter isOnly: whether no other address of the same host is listened at.
+    /// - Parameter isOnly: whether this is the only address that the host resolved to.
     private static func listen(on address: SocketAddress, backlog: Int32, isOnly: Bool) throws(SystemError) -> Socket {
         guard address.isAny, address.family == .ipv4, isOnly else {
             return try Socket.listen(on: address, backlog: backlog, onlyIPv6: !isOnly)
@@ -149,8 +150,8 @@ struct Sockets: Sendable {
 }
 
 extension ZooKeeperError {
-    /// Whether a server could not listen because its address leads nowhere, or not to this machine. That may change: clusters publish
-    /// the names of what runs, a moment after it has begun.
+    /// Whether listening failed because the host name does not resolve, or not to this machine. This can be temporary,
+    /// because cluster DNS publishes a name shortly after its server has started.
     var isAddressMissing: Bool {
         underlying is Resolver.Failure || (underlying as? SystemError)?.errno.isAddressMissing == true
     }

@@ -5,11 +5,11 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveWire
 
-/// What the start of a server of an ensemble needs beyond that of a standalone server.
+/// The startup steps that only an ensemble member needs.
 enum EnsembleStarter {
-    /// Starts a server. A member of an ensemble whose own address is not there yet waits for it.
+    /// Starts a server. If an ensemble member's own address is not available yet, it retries every second.
     ///
-    /// - Parameter isGivenUp: asked while it waits; the result is then the error that it waits for.
+    /// - Parameter isGivenUp: polled between attempts. If it returns `true`, the last attempt's error is returned.
     static func start(
         _ configuration: ServerConfiguration, _ seams: Starter.Seams, isGivenUp: () -> Bool
     ) -> Result<Starter.Started, ZooKeeperError> {
@@ -32,16 +32,14 @@ enum EnsembleStarter {
         return limit == 0 || tries < limit
     }
 
-    /// Finds out which member of its ensemble a server is.
-    /// - Returns: sentences about what is odd but can be used.
+    /// Determines an ensemble member's id, and returns warnings about suspicious settings.
     static func identify(_ configuration: inout ServerConfiguration) throws(ZooKeeperError) -> [String] {
         guard configuration.ensemble != nil else { return [] }
         return try configuration.identify()
     }
 
-    /// What is odd about the addresses at which a server listens for others.
-    ///
-    /// Many systems have their own name lead to 127.0.1.1, where nobody else finds them.
+    /// Warns if the server's host name resolves only to loopback addresses, which other machines cannot reach. Many
+    /// systems map their own name to 127.0.1.1.
     static func warnings(_ configuration: ServerConfiguration, listeningAt addresses: [SocketAddress]) -> [String] {
         guard let settings = configuration.ensemble, let me = settings.me, settings.configuration.members.count > 1,
             let name = me.addresses.map(\.host).first(where: { !HostText.isLoopback($0) }),
@@ -51,7 +49,7 @@ enum EnsembleStarter {
         return ["\(settings.place(of: "server.\(me.id)"))server.\(me.id): \(text); quorumListenOnAllIPs=true lets them"]
     }
 
-    /// The machine of a server of an ensemble.
+    /// Creates the state machine of an ensemble member from its settings and recovered data.
     static func replica(
         _ configuration: ServerConfiguration, _ ensemble: EnsembleSettings, as id: ServerID, _ server: ServerMachine,
         _ data: OpenedData

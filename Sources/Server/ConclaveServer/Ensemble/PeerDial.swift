@@ -2,14 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveTransport
 
-/// Connects to a server that may have several names and addresses: the first one that answers counts.
+/// Connects to a server that may have several names and addresses. The first connection that succeeds is used.
 ///
 /// ```
 /// names ─ looked up, each aside ─▶ waiting ─ one at a time ─▶ under way ─ first ─▶ completion
 /// ```
 ///
-/// An address that is gone answers nothing for seconds, so the next one is tried after a moment, or at once when one fails. Lives
-/// on its loop, and keeps itself until it is done.
+/// An unreachable address can take seconds to fail, so the next address is tried after a short delay, or immediately
+/// after a failure. The object is confined to its event loop, and its callbacks keep it alive until it completes.
 ///
 /// Source: RFC 8305, section 5.
 final class PeerDial {
@@ -18,26 +18,26 @@ final class PeerDial {
     /// Why no address has answered.
     struct Failure: Error { let reason: String }
 
-    /// How long an address has for itself.
+    /// How long a connection attempt runs before the next address is tried in parallel.
     static let headStartMilliseconds: Int64 = 250
 
     private let loop: EventLoop
     private let timeoutMilliseconds: Int64
     private let isAllowed: (SocketAddress) -> Bool
-    /// `nil` once it has been called.
+    /// The completion handler, or `nil` once it has been called.
     private var completion: ((Result<Found, Failure>) -> Void)?
-    /// Names that are being looked up.
+    /// The number of name lookups that are still running.
     private var unresolvedCount = 0
     private var waiting: [SocketAddress] = []
-    /// The host of the list that has led to each address.
+    /// The configured host name from which each address was resolved.
     private var hosts: [SocketAddress: String] = [:]
     private var underWay: [SocketAddress: Connector] = [:]
     private var timer: TimerToken?
     private var reasons: Set<String> = []
 
     /// - Parameters:
-    ///   - timeoutMilliseconds: how long an address may take.
-    ///   - isAllowed: asked before an address is tried, and again when it has answered.
+    ///   - timeoutMilliseconds: the connect timeout for each address.
+    ///   - isAllowed: checked before an address is tried, and again when it has connected.
     ///   - completion: gets the connection, or the reasons when no address is left. Never called from within ``start(_:)``.
     init(
         loop: EventLoop, timeoutMilliseconds: Int64, isAllowed: @escaping (SocketAddress) -> Bool,
@@ -67,7 +67,7 @@ final class PeerDial {
         for address in found where hosts[address] == nil { hosts[address] = host }
         unresolvedCount -= 1
         for address in found where underWay[address] == nil && !waiting.contains(address) { waiting.append(address) }
-        // While the timer runs, an address still has its time for itself.
+        // While the timer runs, the latest attempt still has its head start.
         if timer == nil { tryNext() }
     }
 

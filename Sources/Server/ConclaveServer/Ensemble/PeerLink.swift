@@ -4,15 +4,15 @@ import ConclaveReplica
 import ConclaveTLS
 import ConclaveTransport
 
-/// One connection to another server, as the loop knows it.
+/// One connection to another server. It forwards the connection's events to the ``PeerNetwork``.
 final class PeerLink: ConnectionDelegate {
     enum Stage {
         case open
-        /// Accepted; the machine has not heard of it.
+        /// An incoming connection that is being authenticated. The replica's state machine does not know of it yet.
         case atGate(PeerGate)
-        /// Turned away at the gate.
+        /// An incoming connection that failed authentication or admission.
         case refused
-        /// Dialled; what the machine sends waits, and so does its wish to close.
+        /// An outgoing connection in its SASL login. Output, and a request to close, are deferred until the login ends.
         case loggingIn(PeerLogin, closesThen: Bool)
     }
 
@@ -20,14 +20,14 @@ final class PeerLink: ConnectionDelegate {
     let port: PeerPort
     let tls: TLSEngine?
     var stage = Stage.open
-    /// Whom this server has dialled.
+    /// The server at the other end of an outgoing connection.
     var server: ServerID?
-    /// As whom the other one has logged in.
+    /// The SASL user name with which the peer has logged in.
     var user: String?
-    /// What was sent since somebody last looked whether it has left.
+    /// The bytes queued since the last check of whether the connection has drained.
     var unnoticedBytes = 0
     private weak var network: PeerNetwork?
-    // Set directly after the link is made, before anything can call it.
+    // Set immediately after initialisation, before any delegate method can be called.
     var connection: Connection!
 
     init(id: LinkID, port: PeerPort, tls: TLSEngine?, network: PeerNetwork) {
@@ -37,10 +37,10 @@ final class PeerLink: ConnectionDelegate {
         self.network = network
     }
 
-    /// How a complaint about it begins.
+    /// The start of a log message about a failure of this connection.
     var notReached: String { "cannot talk to " + (server.map { "server \($0)" } ?? "a server") }
 
-    /// Whether the machine has heard of it.
+    /// Whether the replica's state machine has been told about this connection.
     var isKnown: Bool {
         switch stage {
         case .open, .loggingIn: true

@@ -7,13 +7,16 @@ import ConclaveTLS
 import ConclaveTransport
 import ConclaveTree
 
-/// From a socket to a connection that the machine may trust: TLS, then SASL, then the list of servers.
+/// Authenticates a connection between servers before it is used: first TLS, then SASL, then a check against the server
+/// list.
 extension PeerNetwork {
-    /// Connections in a handshake, and again those at the gate. The oldest makes room: servers are quick.
+    /// The limit on connections in a TLS handshake, and separately on connections that await authentication. At the
+    /// limit the oldest is closed, because real servers finish quickly.
     private static let strangerLimit = 256
     private static let loginMilliseconds = Int64(Limits.handshakeTime.value) * 1000
-    /// Where SASL is optional: how long a server that has greeted has to begin with it. Shorter than
-    /// ``ElectionLinks/replaceableAfterMilliseconds``, or our own knocks would end each connection before it passes.
+    /// If SASL is optional, how long a peer has to start it after its greeting. This must be shorter than
+    /// ``ElectionLinks/replaceableAfterMilliseconds``. Otherwise this server's own connection attempts would make the
+    /// peer replace each connection before it is admitted.
     private static let hesitationMilliseconds: Int64 = 100
 
     // MARK: Accepting
@@ -118,9 +121,9 @@ extension PeerNetwork {
         tell(.dialled(port, server, link.id))
     }
 
-    // MARK: Both
+    // MARK: Negotiating in either direction
 
-    /// Bytes on a connection that is not open yet.
+    /// Handles bytes that arrive while a connection is still authenticating.
     func negotiate(_ span: Span<UInt8>, _ link: PeerLink) {
         let bytes = span.withUnsafeBufferPointer { Array($0) }
         var reply: [UInt8] = []

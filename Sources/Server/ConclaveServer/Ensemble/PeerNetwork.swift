@@ -7,49 +7,49 @@ import ConclaveTLS
 import ConclaveTransport
 import ConclaveWire
 
-/// What happens on connections to other servers. On the loop.
+/// Receives the events of connections to other servers. All methods are called on the event loop.
 protocol PeerNetworkDelegate: AnyObject {
     func peerEvent(_ event: ReplicaEvent)
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort)
     func peerLogged(_ level: EventLevel, _ message: String)
     func peerRefused(_ refusal: AccessRefusal)
-    /// - Parameter identities: its address, and what it has proven.
+    /// - Parameter identities: the peer's IP address, and the identities that it has proved with TLS or SASL.
     func peerAdmitted(_ identities: [Identity], at port: AccessPort)
 }
 
 /// The connections between the servers of an ensemble: listening, dialling, sending.
 ///
-/// Lives on its loop. What the bytes mean is the machine's affair.
+/// The network is confined to its event loop. It only moves bytes, which the replica's state machine interprets.
 final class PeerNetwork {
-    /// What may wait to be sent on one connection: a learner that is this far behind with reading is dropped.
+    /// The limit on unsent bytes for one connection. A learner that falls further behind is disconnected.
     private let outputLimitBytes: Int
-    /// Connections in all on one port; the machines have their own, smaller limits.
+    /// No connection is accepted while this many are open. The state machines enforce smaller limits of their own.
     private static let linkLimit = 2_000
 
     let loop: EventLoop
     private(set) weak var delegate: (any PeerNetworkDelegate)?
     let connectTimeoutMilliseconds: Int64
-    /// Whether the system probes connections that are idle.
+    /// Whether TCP keepalive is enabled.
     private let keepsAlive: Bool
     private(set) var security: PeerSecurity
     let gatekeeper: Gatekeeper
-    /// The servers that are listed at the moment.
+    /// Returns the current members of the ensemble.
     let members: () -> [EnsembleMember]
     let handshakes: TLSAcceptor
-    /// Connections that have come to the gate, the oldest first.
+    /// The incoming connections that may still be authenticating, oldest first.
     var strangers: [PeerLink] = []
-    /// By what is said and the host that it is about.
+    /// Suppresses repeated warnings. The key combines the message and the peer's host.
     private var complaints = PeerComplaints<String>()
-    /// Strangers can come from any number of hosts.
+    /// An overall rate limit on warnings, because unauthenticated connections can come from any number of hosts.
     private var notes = LogRateLimiter()
     private var listeners: [Listener] = []
     private var links: [LinkID: PeerLink] = [:]
-    /// Connections whose output is about to be looked at.
+    /// The connections that the next turn of the loop checks for drained output.
     private var sentLinks: Set<LinkID> = []
     private var serial: UInt64 = 0
     private var isClosed = false
     private var refusals = LogRateLimiter.rare
-    /// Ports of servers that this one is cut off from. Empty but in tests.
+    /// The ports of servers from which a simulated partition separates this server. Only tests set it.
     private var severed: Set<UInt16> = []
 
     init(
@@ -77,7 +77,7 @@ final class PeerNetwork {
                 onAccept: { [weak self] socket, peer in self?.accept(socket, peer, port) }))
     }
 
-    /// Ends all connections and listens no more.
+    /// Closes the listeners and all connections immediately.
     func close() {
         isClosed = true
         for listener in listeners { listener.close() }
@@ -87,9 +87,10 @@ final class PeerNetwork {
         links = [:]
     }
 
-    /// Cuts the connections that were dialled to these ports, and dials none of them from now on.
+    /// Simulates a partition: resets the outgoing connections to `ports` and refuses to dial them again.
     ///
-    /// Whoever accepted a connection cannot tell who dialled it: cutting is the dialling side's affair.
+    /// The dialling side enforces the partition, because the accepting side cannot tell from a socket which server
+    /// dialled it.
     func sever(from ports: Set<UInt16>) {
         severed = ports
         for link in links.values {
@@ -97,7 +98,8 @@ final class PeerNetwork {
         }
     }
 
-    /// Listens no more, and ends all connections once what was sent is out: the others notice at once.
+    /// Closes the listeners, and closes each connection once its output is sent, so that peers notice the shutdown
+    /// immediately.
     func finish() {
         isClosed = true
         for listener in listeners { listener.close() }
@@ -106,7 +108,7 @@ final class PeerNetwork {
         for link in links.values { link.connection.finish(timeoutMilliseconds: 200) }
     }
 
-    /// Takes other passwords, and ends the connections of users who are gone.
+    /// Installs reloaded passwords and closes the connections of users that were removed.
     func replace(_ passwords: Passwords) {
         (security.logins, security.own) = (passwords.servers, passwords.own)
         let users = Set(passwords.servers.map(\.user))
@@ -123,7 +125,7 @@ final class PeerNetwork {
         }
     }
 
-    // MARK: Orders
+    // MARK: Actions
 
     func perform(_ action: LinkAction) {
         switch action {
@@ -136,7 +138,8 @@ final class PeerNetwork {
         case .close(let id, let reason):
             guard let link = links[id] else { return }
             if link.port != .election { delegate?.peerLogged(.debug, "closing \(id): \(reason)") }
-            // On the election port the greeting counts although the connection is given up, but only after the login.
+            // The peer must see an election greeting even if the connection is then closed. It accepts the greeting
+            // only after the login, so defer the close until then.
             if link.port == .election, case .loggingIn(let login, _) = link.stage, login.hasBegun {
                 link.stage = .loggingIn(login, closesThen: true)
             } else {
@@ -146,7 +149,7 @@ final class PeerNetwork {
         }
     }
 
-    /// Sends at once what these actions have left for the end of the turn.
+    /// Sends the output of these actions now instead of at the end of the turn.
     func flush(_ actions: [ReplicaAction]) {
         for case .link(.send(let id, _)) in actions { links[id]?.connection.flush() }
     }
@@ -163,10 +166,10 @@ final class PeerNetwork {
         if link.unnoticedBytes >= Self.noticeableBytes { noticeWhenSent(link) }
     }
 
-    /// Less than this nobody waits for.
+    /// Draining is checked only after this many bytes, because flow control never waits for less.
     private static let noticeableBytes = 16 << 10
 
-    /// Tells when everything sent on a connection has left. The connection does so by itself only if something had to wait.
+    /// Arranges a `drained` event for the link. The connection itself reports draining only after a write has blocked.
     private func noticeWhenSent(_ link: PeerLink) {
         link.unnoticedBytes = 0
         if sentLinks.isEmpty { loop.schedule(at: loop.now) { [weak self] in self?.noticeSent() } }
@@ -179,13 +182,14 @@ final class PeerNetwork {
         for id in sent where pendingBytes(on: id) == 0 { drained(id) }
     }
 
-    /// What was sent on a connection and has not left.
+    /// Returns the number of bytes that are queued on a connection and not yet written to the socket.
     func pendingBytes(on id: LinkID) -> Int { links[id]?.connection.pendingBytes ?? 0 }
 
-    /// How long a vote may be on its way: several repetitions by the system.
+    /// How long data on an election connection may stay unacknowledged. It allows for several TCP retransmissions.
     private static let deliveryMilliseconds: Int32 = 2_000
 
-    /// Long enough that an observer syncs its log far less often than the voters, too short to be noticed by its readers.
+    /// How long `sendLater` output is batched. The delay lets an observer sync its log far less often than the voters,
+    /// and is too short for its clients to notice.
     private static let gatheringMilliseconds: Int64 = 5
 
     private func setReading(_ isReading: Bool, on id: LinkID) {
@@ -246,12 +250,13 @@ final class PeerNetwork {
 
     private func prepare(_ socket: Socket, for port: PeerPort) throws(SystemError) {
         if keepsAlive { try socket.setKeepAlive() }
-        // Votes are read at once, whoever is alive; else the way is gone, and another address may lead there. On the other port a
-        // learner whose disk is slow reads nothing for longer than that.
+        // A live server reads votes immediately, so a timeout means that the route is down and another address should
+        // be tried. The quorum port has no such timeout, because a learner with a slow disk may stop reading for
+        // longer.
         if port == .election { try socket.setDeliveryTimeout(milliseconds: Self.deliveryMilliseconds) }
     }
 
-    // MARK: News
+    // MARK: Events
 
     func received(_ bytes: Span<UInt8>, _ link: PeerLink) {
         guard case .open = link.stage else { return negotiate(bytes, link) }

@@ -2,7 +2,7 @@ import ConclaveReplica
 import ConclaveSystem
 import Synchronization
 
-/// Which role a server has, for everybody who asks from outside its loop.
+/// Publishes a server's current role to code that runs outside its event loop.
 final class RoleBoard: Sendable {
     private struct State {
         var role = ServingRole.none
@@ -28,7 +28,7 @@ final class RoleBoard: Sendable {
         onChange(role)
     }
 
-    /// The server has ended: nobody needs to wait any longer.
+    /// Records that the server has terminated, and wakes all waiting tasks.
     func end() {
         let isSettled = state.withLock { state in
             state.role = .none
@@ -38,6 +38,6 @@ final class RoleBoard: Sendable {
         onChange(nil)
     }
 
-    /// Returns when the server serves clients with a quorum behind it, or has ended.
+    /// Waits until the server serves clients as part of a quorum, or has terminated.
     func untilServing() async { await state.withLock(\.isSettled).outcome() }
 }

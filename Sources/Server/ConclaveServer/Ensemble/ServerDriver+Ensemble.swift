@@ -2,7 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 
-/// A server of an ensemble: what comes from the others, and the files that name them.
+/// Passes events from other servers to the state machine, and stores changes of membership.
 extension ServerDriver: PeerNetworkDelegate {
     func peerEvent(_ event: ReplicaEvent) {
         replica.handle(event, at: moment)
@@ -10,7 +10,7 @@ extension ServerDriver: PeerNetworkDelegate {
     }
 
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort) {
-        // A lease must not be counted from before its PING was sent.
+        // Read the clock again. The turn's cached time could start a lease before the leader even sent its PING.
         replica.received(bytes, on: link, port, at: exactMoment)
     }
 
@@ -22,7 +22,8 @@ extension ServerDriver: PeerNetworkDelegate {
         replica.handle(.admitted(identities, at: port), at: moment)
     }
 
-    /// Writes a configuration where the next start finds it. Rare and short, so the loop waits for the disk.
+    /// Stores a configuration for the next start. The write blocks the event loop, which is acceptable because it is
+    /// rare and small.
     func store(_ next: EnsembleConfiguration, isInForce: Bool) {
         let isCurrent = isInForce || next.version == replica.configuration.version
         note(.info, "configuration \(String(next.version, radix: 16)) is \(isCurrent ? "in force" : "proposed")")

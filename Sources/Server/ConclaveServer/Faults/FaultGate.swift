@@ -1,47 +1,45 @@
 import Synchronization
 
-/// Holds the two threads of one server up, or ends them, from outside: what SIGSTOP and SIGKILL do to a process, and what a disk
-/// does that is paused.
+/// Injects faults into an in-process server by pausing or ending its threads. It imitates SIGSTOP, SIGKILL and a
+/// stalled disk.
 ///
-/// The storage thread passes before each order. The loop's thread passes only when it is told to: a loop that is held up orders
-/// nothing, so both are paused then.
+/// The storage threads check the gate before each request. The event loop checks it only when a pause is requested.
 final class FaultGate: Sendable {
     private let process = ThreadGate()
     private let disk = ThreadGate()
     private let isFull = Atomic(false)
 
-    /// What a disk that counts as full says when a snapshot is to begin; `nil` for one that does not.
+    /// The reason to postpone a snapshot while a full disk is simulated, and otherwise `nil`.
     var shortage: String? { isFull.load(ordering: .relaxed) ? "the disk counts as full" : nil }
 
-    /// Has snapshots find no room.
+    /// Starts or stops simulating a disk that has no room for snapshots.
     func setFull(_ isFull: Bool) { self.isFull.store(isFull, ordering: .relaxed) }
 
-    /// Waits while the process is held up.
-    /// - Returns: `false` if the server has been killed: nothing more must be done.
+    /// Blocks while the server is paused.
+    /// - Returns: `false` if the server has been killed, in which case the caller must stop.
     func pass() -> Bool { process.pass() }
 
-    /// As ``pass()``, for the storage thread, which also waits while the disk stalls.
+    /// Like ``pass()``, but also blocks while the disk is stalled. The storage threads call it.
     func passDisk() -> Bool { disk.pass() && process.pass() }
 
-    /// Holds up a process that runs.
-    /// - Returns: whether it ran.
+    /// Pauses the server, and returns whether it was running.
     func shut() -> Bool { process.shut() }
 
-    /// Lets the process go on.
+    /// Resumes a paused server.
     func open() { process.open() }
 
-    /// Has the disk stall: what it is doing at the moment is the last thing for now.
+    /// Stalls the disk. The request in progress finishes, and later requests wait.
     func shutDisk() { _ = disk.shut() }
 
-    /// Lets the disk go on.
+    /// Resumes a stalled disk.
     func openDisk() { disk.open() }
 
-    /// Nothing passes any more.
+    /// Makes all current and future calls of ``pass()`` and ``passDisk()`` return `false`.
     func kill() {
         process.kill()
         disk.kill()
     }
 
-    /// As ``kill()``, but only a process that is held up.
+    /// Kills the server only if it is paused.
     func killIfShut() { process.killIfShut() }
 }

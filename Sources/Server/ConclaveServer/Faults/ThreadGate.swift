@@ -1,7 +1,7 @@
 import ConclaveSystem
 import Synchronization
 
-/// Where threads are held up, or told to end, from outside. Passing an open one costs one atomic load.
+/// A checkpoint at which threads can be paused or told to stop. Passing an open gate costs one atomic load.
 final class ThreadGate: Sendable {
     private enum Phase {
         static let open: UInt8 = 0
@@ -10,7 +10,7 @@ final class ThreadGate: Sendable {
     }
 
     private let phase = Atomic<UInt8>(Phase.open)
-    /// What threads wait at while the gate is shut: nothing is ever sent, only its end.
+    /// Threads block on this queue while the gate is shut. Nothing is ever sent; closing the queue wakes them.
     private let barrier = Mutex<BlockingQueue<Never>?>(nil)
 
     /// Waits while the gate is shut.
@@ -39,10 +39,10 @@ final class ThreadGate: Sendable {
     /// Opens a gate that is shut.
     func open() { leave(Phase.open) { $0 == Phase.shut } }
 
-    /// Nothing passes any more.
+    /// Makes all current and future calls of ``pass()`` return `false`.
     func kill() { leave(Phase.dead) { _ in true } }
 
-    /// As ``kill()``, but only a gate that is shut.
+    /// Acts like ``kill()`` if the gate is shut, and does nothing otherwise.
     func killIfShut() { leave(Phase.dead) { $0 == Phase.shut } }
 
     private func leave(_ next: UInt8, if condition: (UInt8) -> Bool) {

@@ -3,15 +3,16 @@ import ConclaveReplica
 import ConclaveSystem
 import Synchronization
 
-/// What the servers of a ``LocalQuorum`` are doing, and who waits for a change of it.
+/// Holds the shared state of a ``LocalQuorum``'s servers, and lets tasks wait for it to change.
 final class LocalBoard: Sendable {
     struct State: Sendable {
-        /// Sorted by id.
+        /// The servers, sorted by id.
         var members: [LocalMember]
         /// Pairs of servers that are cut off from each other, the lower id first.
         var cuts: Set<Cut> = []
         var isStopped = false
-        /// Of a server that cannot heal although it reaches all others; until a server starts or leads.
+        /// The report of a server that cannot recover its data although it can reach all others. It is cleared when a
+        /// server starts or becomes leader.
         var callForHelp: ServerEvent?
         /// Grows with every change.
         fileprivate(set) var serial: UInt64 = 0
@@ -33,7 +34,7 @@ final class LocalBoard: Sendable {
     /// A copy of the present state.
     var now: State { state.withLock { $0 } }
 
-    /// Changes the state; everybody who waits looks again.
+    /// Changes the state and wakes all waiting tasks.
     func change<R: Sendable, Failure: Error>(
         _ body: (inout State) throws(Failure) -> R
     ) throws(Failure) -> R {
@@ -47,7 +48,7 @@ final class LocalBoard: Sendable {
         return try result.get()
     }
 
-    /// A server has another role, or has ended.
+    /// Records a server's new role. `nil` means that the server has terminated.
     func set(_ role: ServingRole?, of id: ServerID) {
         change { state in
             guard let index = state.index(of: id) else { return }
@@ -63,8 +64,8 @@ final class LocalBoard: Sendable {
         }
     }
 
-    /// Waits until a look at the state gives something.
-    /// - Throws: `.cancelled`, and what the look throws.
+    /// Calls `look` after each change of the state until it returns a value.
+    /// - Throws: `.cancelled`, or the error that `look` throws.
     func until<Value: Sendable>(
         _ look: @Sendable (State) throws(ZooKeeperError) -> Value?
     ) async throws(ZooKeeperError) -> Value {
@@ -83,7 +84,7 @@ final class LocalBoard: Sendable {
 extension LocalBoard.State {
     func index(of id: ServerID) -> Int? { members.firstIndex { $0.id == id } }
 
-    /// Who began to lead last, of those who say that they lead.
+    /// The leader. If several servers claim the role, this is the one that took it most recently.
     var leader: ServerID? {
         members.filter(\.leads).max { $0.leadsSince < $1.leadsSince }?.id
     }

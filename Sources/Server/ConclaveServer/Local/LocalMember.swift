@@ -3,9 +3,9 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// One server of a ``LocalQuorum``: its place in the ensemble, and how it is at the moment.
+/// The configuration and current state of one server of a ``LocalQuorum``.
 struct LocalMember: Sendable {
-    /// Its three ports, which stay its own while it is down.
+    /// The server's three ports, which stay reserved while it is down.
     struct Ports: Sendable {
         let clients: ReservedPort
         let quorum: ReservedPort
@@ -17,7 +17,7 @@ struct LocalMember: Sendable {
             election = try ReservedPort()
         }
 
-        /// Those for other servers.
+        /// The ports to which other servers connect.
         var peers: Set<UInt16> { [quorum.number, election.number] }
 
         func listen() throws(SystemError) -> Sockets {
@@ -49,9 +49,9 @@ struct LocalMember: Sendable {
     let ports: Ports
     let directory: String
     var phase = Phase.down
-    /// What the server said last; `nil` when it has ended.
+    /// The role that the server last reported, or `nil` if it has terminated.
     var role: ServingRole?
-    /// When it began to lead, counted in changes of any server's role.
+    /// The value of the shared state's change counter when this server last became leader.
     var leadsSince: UInt64 = 0
 
     /// The server, unless it is down.
@@ -62,7 +62,7 @@ struct LocalMember: Sendable {
         }
     }
 
-    /// It is up and is not paused.
+    /// Whether the server is up and not paused.
     var isRunning: Bool {
         if case .running = phase { true } else { false }
     }
@@ -72,7 +72,7 @@ struct LocalMember: Sendable {
 
     var connectString: String { "127.0.0.1:\(ports.clients.number)" }
 
-    /// The line of the ensemble's configuration.
+    /// This server's entry in the ensemble's configuration.
     var line: EnsembleMember {
         let address = EnsembleMember.Address(
             host: ServerConfiguration.loopback, quorumPort: Int(ports.quorum.number),

@@ -1,15 +1,15 @@
 public import ConclaveCore
 import ConclaveReplica
 
-/// What can happen to servers.
+/// Fault injection.
 ///
-/// Ids that no server has are refused with `.badArguments`; what does not fit (killing who is down, resuming who runs) does nothing
-/// unless it says otherwise.
+/// An unknown server id throws `.badArguments`. A call that does not apply, such as killing a server that is down, does
+/// nothing unless its documentation says otherwise.
 extension LocalQuorum {
     // MARK: Processes
 
-    /// Ends a server without any orderly step, as `kill -9` would: its connections are cut and nothing more reaches its disk,
-    /// except for what is being written at this moment. Its data and its ports stay its own. Returns when it is down.
+    /// Stops a server abruptly, as `kill -9` would, and returns when it is down. Its connections are closed, and only a
+    /// disk write already in progress completes. Its data and ports are kept for a restart.
     public func kill(_ id: ServerID) async throws(ZooKeeperError) {
         guard let server = try member(id).server else { return }
         await server.kill()
@@ -19,19 +19,19 @@ extension LocalQuorum {
     /// Kills all servers at once, as a power failure does, but what they have written to their disks stays.
     public func killAll() async {
         await withTaskGroup(of: Void.self) { group in
-            // The ids are those of servers.
+            // `kill` throws only for an unknown id, and these ids are all known.
             for id in servers { group.addTask { try? await self.kill(id) } }
         }
     }
 
-    /// Starts a server again that is down, on its data and its ports.
+    /// Restarts a server that is down, with the same data and ports.
     ///
-    /// Returns when it runs. To serve clients it needs a quorum, see ``untilServing()``.
-    /// - Throws: `.badArguments` if it runs, and as ``ZooKeeperServer/start(_:)``.
+    /// Returns once the server runs. It serves clients only when it has a quorum; see ``untilServing()``.
+    /// - Throws: `.badArguments` if the server is already running, or an error of ``ZooKeeperServer/start(_:)``.
     public func restart(_ id: ServerID) async throws(ZooKeeperError) { try await launch(id) }
 
     /// Starts all servers that are down.
-    /// - Throws: as ``restart(_:)``, when all have started or failed; the error of the one with the lowest id.
+    /// - Throws: the ``restart(_:)`` error of the failed server with the lowest id, after all attempts have finished.
     public func restartAll() async throws(ZooKeeperError) {
         let down = board.now.members.filter { $0.server == nil }.map(\.id)
         let failures = await withTaskGroup(of: (ServerID, ZooKeeperError?).self) { group in
@@ -52,8 +52,8 @@ extension LocalQuorum {
         if let first = failures.min(by: { $0.0 < $1.0 }) { throw first.1 }
     }
 
-    /// Holds a server up, as `kill -STOP` would: the system takes connections and bytes for it, but it does nothing with them, and
-    /// its disk rests. Returns when it is paused.
+    /// Pauses a server and its disk I/O, as `kill -STOP` would, and returns when it is paused. The kernel still accepts
+    /// connections and data for the server.
     public func pause(_ id: ServerID) async throws(ZooKeeperError) {
         guard case .running(let server) = try member(id).phase else { return }
         await server.pause()
@@ -77,20 +77,21 @@ extension LocalQuorum {
 
     /// Stalls the disk of a server: the server runs on, and nothing more is written or synced until ``resumeDisk(of:)``.
     ///
-    /// Others replace a leader after two seconds. A server that is killed starts again with a disk that works.
+    /// The other servers replace a stalled leader after two seconds. Killing and restarting the server ends the stall.
     public func stopDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.stopDisk() }
 
-    /// Lets the disk of a server go on.
+    /// Resumes a server's stalled disk.
     public func resumeDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.resumeDisk() }
 
     // MARK: Network
 
-    /// Cuts servers off from others: their connections are cut and refused until ``heal()``. Clients still reach them all.
+    /// Partitions the network between two groups of servers until ``heal()``. Clients can still reach every server.
     ///
-    /// Cuts add up. Connections that a paused server has dialled are cut when it goes on.
+    /// Partitions accumulate. The outgoing connections of a paused server are closed when it resumes.
     /// - Parameters:
-    ///   - group: who is on one side.
-    ///   - others: who is on the other side; `nil` for all the rest. Who is on both sides keeps its connections to itself.
+    ///   - group: the servers on one side.
+    ///   - others: the servers on the other side, or `nil` for all remaining servers. A server is never separated from
+    ///     itself.
     public func partition(
         _ group: Set<ServerID>, from others: Set<ServerID>? = nil
     ) async throws(ZooKeeperError) {
@@ -104,7 +105,7 @@ extension LocalQuorum {
         await applyCuts()
     }
 
-    /// Ends all partitions; the servers find each other by themselves.
+    /// Removes all partitions. The servers reconnect automatically.
     public func heal() async {
         board.change { $0.cuts = [] }
         await applyCuts()
@@ -122,8 +123,8 @@ extension LocalQuorum {
         }
     }
 
-    /// Cuts the connections of a server's clients, or of all servers' clients. Their sessions live on, and nothing keeps them
-    /// from connecting again.
+    /// Resets the client connections of one server, or of all servers if `id` is `nil`. The clients keep their sessions
+    /// and can reconnect immediately.
     public func cutClients(of id: ServerID? = nil) async throws(ZooKeeperError) {
         if let id { _ = try member(id) }
         for member in board.now.members where id == nil || member.id == id {
@@ -133,10 +134,10 @@ extension LocalQuorum {
 
     // MARK: Sessions
 
-    /// Ends a session as if its time-out had passed, behind its client's back. Returns when the leader has decided so: what the
-    /// session owned goes with the next transaction.
+    /// Expires a session as if its timeout had passed. Returns once the leader has decided to close it; the next
+    /// transaction then deletes its ephemeral nodes.
     ///
-    /// - Throws: `.sessionExpired` if neither the leader knows such a session nor the server that keeps it to itself, `.cancelled`.
+    /// - Throws: `.sessionExpired` if no such global or local session exists, or `.cancelled`.
     public func expire(_ session: SessionID) async throws(ZooKeeperError) {
         while true {
             let server = try await board.until { state -> ZooKeeperServer? in
@@ -147,24 +148,24 @@ extension LocalQuorum {
             }
             let answer = await server.expire(session)
             if answer == true { return }
-            // One that only its own server knows.
+            // It may be a local session, which only its own server knows.
             for case .running(let other) in board.now.members.map(\.phase) where await other.expire(session) == true {
                 return
             }
-            // Otherwise the server has ceased to lead meanwhile.
+            // A `nil` answer means that the server is no longer the leader, so try again.
             if answer == false { throw ZooKeeperError(.sessionExpired) }
         }
     }
 
-    // MARK: Looking on
+    // MARK: Inspection
 
-    /// How much memory a server has given to what waits for its disk; `nil` if it does not run.
+    /// Returns the bytes that a server holds in memory for pending disk writes, or `nil` if it is not running.
     package func bytesForDisk(of id: ServerID) async throws(ZooKeeperError) -> Int? {
         guard case .running(let server) = try member(id).phase else { return nil }
         return await server.bytesForDisk()
     }
 
-    /// How far a server's tree is, and what it holds as one number: servers with the same history have the same.
+    /// Returns a server's last applied zxid and tree digest. Servers with the same history return the same values.
     package func fingerprint(of id: ServerID) async throws(ZooKeeperError) -> (zxid: Zxid, digest: Int64)? {
         guard case .running(let server) = try member(id).phase else { return nil }
         return await server.fingerprint()

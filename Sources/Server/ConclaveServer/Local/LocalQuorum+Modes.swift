@@ -2,21 +2,22 @@ public import ConclaveCore
 import ConclaveReplica
 
 extension LocalQuorum {
-    /// Ways of serving that are off unless somebody asks for them. Each is a key of the configuration file of real servers.
+    /// Optional server features, all off by default. Each corresponds to a configuration key.
     public struct Modes: OptionSet, Hashable, Sendable {
-        /// The bits.
+        /// The bit mask of the enabled modes.
         public let rawValue: Int
 
         /// Makes modes from their bits.
         public init(rawValue: Int) { self.rawValue = rawValue }
 
-        /// A server that has looked for a leader for two seconds lets clients read that have asked for it. Key
+        /// A server that has had no leader for two seconds serves reads to clients that allow read-only mode. Key
         /// `readonlymode.enabled`.
         public static let readOnly = Modes(rawValue: 1)
-        /// New sessions stay with the server that their client is connected to: cheap, without ephemeral nodes, and over when the
-        /// client goes to another server. Key `localSessionsEnabled`.
+        /// New sessions exist only on the client's server. They are cheap, cannot own ephemeral nodes, and end when the
+        /// client moves to another server. Key `localSessionsEnabled`.
         public static let localSessions = Modes(rawValue: 2)
-        /// The first ephemeral node makes such a session a global one. Key `localSessionsUpgradingEnabled`.
+        /// Creating an ephemeral node upgrades a local session to a global session. Key
+        /// `localSessionsUpgradingEnabled`.
         public static let localSessionsUpgrading = Modes(rawValue: 4)
 
         func apply(to settings: inout EnsembleSettings) {
@@ -26,11 +27,11 @@ extension LocalQuorum {
         }
     }
 
-    /// Whether a server serves nothing but reads at the moment, for want of a leader.
+    /// Returns whether a server is in read-only mode because it has no leader.
     /// - Throws: `.badArguments` if there is no such server.
     public func isReadOnly(_ id: ServerID) throws(ZooKeeperError) -> Bool { try member(id).role == .readOnly }
 
-    /// Returns when a server serves nothing but reads; without ``Modes/readOnly`` that is never.
+    /// Waits until a server is in read-only mode, which never happens without ``Modes/readOnly``.
     ///
     /// - Throws: `.badArguments` if there is no such server, `.cancelled`.
     public func untilReadOnly(_ id: ServerID) async throws(ZooKeeperError) {

@@ -3,8 +3,8 @@ public import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// An ensemble inside this process, for tests and development: servers with threads, sockets on loopback and data directories of
-/// their own, and faults on demand.
+/// An in-process ensemble with fault injection, for tests and development. Each server has its own threads, loopback
+/// sockets and data directory.
 ///
 /// ```swift
 /// let quorum = try await LocalQuorum.start(servers: 3)
@@ -19,14 +19,15 @@ import ConclaveSystem
 /// await quorum.stop()
 /// ```
 ///
-/// Servers that vote have the ids 1, 2, 3 …, observers the ids behind. Everything is as in separate processes: elections, the
-/// protocol between servers, logs and snapshots on disk. A tick has 100 ms; a silent server counts as dead after two seconds;
-/// session time-outs go from a fifth of a second to a minute.
+/// Voters have the ids 1, 2, 3 and so on, followed by the observers. Elections, the protocol between servers, logs and
+/// snapshots work as they do in separate processes. A tick is 100 ms, a silent server is considered dead after two
+/// seconds, and session timeouts range from 200 ms to one minute.
 ///
-/// Faults are in `LocalQuorum+Faults`: ``kill(_:)``, ``restart(_:)``, ``pause(_:)``, ``stopDisk(of:)``, ``partition(_:from:)`` and
-/// others. All of them may be called by several tasks. A quorum that is dropped without ``stop()`` goes on running.
+/// Inject faults with methods such as ``kill(_:)``, ``restart(_:)``, ``pause(_:)``, ``stopDisk(of:)`` and
+/// ``partition(_:from:)``, which may be called concurrently. A quorum that is released without ``stop()`` keeps
+/// running.
 public final class LocalQuorum: Sendable {
-    /// The most servers that one may have, observers included.
+    /// The maximum number of servers in a local quorum, including observers.
     public static let maximumServers = 99
 
     let board: LocalBoard
@@ -35,18 +36,19 @@ public final class LocalQuorum: Sendable {
     private let configure: @Sendable (inout ServerConfiguration) -> Void
     private let temporary: TemporaryDirectory?
 
-    /// Starts servers; returns when all of them serve clients.
+    /// Starts an ensemble and waits until all of its servers serve clients.
     ///
     /// - Parameters:
-    ///   - servers: how many servers vote; 1 to ``maximumServers``. One alone is an ensemble too, with an election.
-    ///   - observers: how many servers follow without a vote.
-    ///   - modes: what is off by default.
-    ///   - dataDirectory: where server N keeps its data in a folder `N`, which stays; `nil` for a temporary directory that
-    ///     ``stop()`` removes.
-    ///   - configure: changes the configuration of every server. Ports, address and place in the ensemble are set afterwards.
-    ///     ``ServerConfiguration/onEvent`` may be the same for all: an event names its server.
-    /// - Throws: `.badArguments` for other numbers of servers, `.cancelled`, and as ``ZooKeeperServer/start(_:)``. Nothing is left
-    ///   running then.
+    ///   - servers: the number of voters, from 1 to ``maximumServers``. A single voter also runs as an ensemble, with
+    ///     an election.
+    ///   - observers: the number of servers that follow without a vote.
+    ///   - modes: the optional features to enable.
+    ///   - dataDirectory: a directory in which server N keeps its data in the subfolder `N`. With `nil`, a temporary
+    ///     directory is used, which ``stop()`` removes.
+    ///   - configure: adjusts each server's configuration. The ports, address and membership are overwritten
+    ///     afterwards. All servers can share one ``ServerConfiguration/onEvent``, because each event names its server.
+    /// - Throws: `.badArguments` for an invalid number of servers, `.cancelled`, or an error of
+    ///   ``ZooKeeperServer/start(_:)``. No server is left running then.
     public static func start(
         servers: Int = 3, observers: Int = 0, modes: Modes = [], dataDirectory: String? = nil,
         configure: @escaping @Sendable (inout ServerConfiguration) -> Void = { _ in }
@@ -62,7 +64,7 @@ public final class LocalQuorum: Sendable {
         } catch {
             throw ZooKeeperError(.storageFailure, message: "cannot make a temporary directory: \(error)")
         }
-        // One of the two is there.
+        // Either `dataDirectory` or `temporary` is set, so the empty fallback path below is never used.
         let quorum: LocalQuorum
         do throws(ZooKeeperError) {
             let directory = dataDirectory ?? temporary?.path ?? ""
@@ -107,7 +109,7 @@ public final class LocalQuorum: Sendable {
         self.temporary = temporary
     }
 
-    // MARK: Who is there
+    // MARK: Members and roles
 
     /// The connect string of all servers, whether they run or not.
     public var connectString: String { board.now.members.map(\.connectString).joined(separator: ",") }
@@ -119,7 +121,7 @@ public final class LocalQuorum: Sendable {
     /// The ids of all servers, observers last.
     public var servers: [ServerID] { board.now.members.map(\.id) }
 
-    /// The ids of those that run, including paused servers.
+    /// The ids of the running servers, including paused ones.
     public var running: [ServerID] { board.now.members.filter { $0.server != nil }.map(\.id) }
 
     /// Whether a server serves clients at the moment.
@@ -128,14 +130,14 @@ public final class LocalQuorum: Sendable {
         try member(id).serves
     }
 
-    /// Who leads; `nil` while there is none.
+    /// The current leader, or `nil` if there is none.
     ///
-    /// A leader that is paused or is cut off goes on being the one until another has been elected.
+    /// A leader that is paused or partitioned can still be reported until another server has been elected.
     public var leader: ServerID? { board.now.leader }
 
-    /// Returns when one of the servers leads.
+    /// Waits until there is a leader, and returns its id.
     ///
-    /// - Parameter former: a server that does not count, for instance because it has just been paused.
+    /// - Parameter former: a leader to ignore, for example because it has just been paused.
     /// - Throws: `.cancelled`.
     public func untilLeader(otherThan former: ServerID? = nil) async throws(ZooKeeperError) -> ServerID {
         try await board.until { state in
@@ -144,11 +146,11 @@ public final class LocalQuorum: Sendable {
         }
     }
 
-    /// Returns when every server that runs, and is not paused, serves clients, and all of them follow one leader. Without
-    /// a quorum that is never.
+    /// Waits until all running, unpaused servers serve clients under the same leader. Without a quorum it waits
+    /// indefinitely.
     ///
-    /// - Throws: `.cancelled`; the error that ended a server, as ``ZooKeeperServer/untilStopped()``; `.storageFailure` if
-    ///   so many servers have lost data that they cannot heal.
+    /// - Throws: `.cancelled`; the error that terminated a server, as in ``ZooKeeperServer/untilStopped()``; or
+    ///   `.storageFailure` if too many servers have lost data for the ensemble to recover.
     public func untilServing() async throws(ZooKeeperError) {
         while true {
             let seen = try await board.until { state throws(ZooKeeperError) -> LocalBoard.State? in
@@ -160,12 +162,12 @@ public final class LocalQuorum: Sendable {
             var epochs: Set<Int64> = []
             for member in seen.members {
                 guard case .running(let server) = member.phase else { continue }
-                // Without a role it has ended; unless somebody asked for that, there is an error.
+                // A server without a role has terminated. This throws its error, unless it was stopped on request.
                 if member.role == nil { try await server.untilStopped() }
                 if let epoch = await server.epoch() { epochs.insert(epoch) }
             }
             if epochs.count < 2 { return }
-            // Somebody has not noticed yet that another leads, but will.
+            // A server is still in an older epoch. Wait for it to notice the new leader.
             _ = try await board.until { $0.serial != seen.serial ? true : nil }
         }
     }
@@ -195,7 +197,8 @@ public final class LocalQuorum: Sendable {
                 }
             }
         }
-        // Those that were being started find out that they are not wanted. In a task of its own, which nobody cancels.
+        // Wait for servers that are still starting, which will see `isStopped` and stop. A separate task shields the
+        // wait from cancellation.
         await Task { [board] in
             _ = try? await board.until { state -> Bool? in
                 for case .starting in state.members.map(\.phase) { return nil }
@@ -235,7 +238,7 @@ public final class LocalQuorum: Sendable {
                 board.change { $0.setDown(id) }
                 throw ZooKeeperError(.cancelled, message: "the quorum was stopped")
             }
-            // The world may have been cut differently meanwhile.
+            // The partitions may have changed while the server was starting.
             await server.sever(from: board.now.severedPorts(of: id))
         } catch {
             board.change { $0.setDown(id) }
@@ -253,13 +256,13 @@ public final class LocalQuorum: Sendable {
 
     private func configuration(_ member: LocalMember) -> ServerConfiguration {
         var configuration = ServerConfiguration.temporary(dataDirectory: member.directory)
-        // Reserving much for little only keeps the disk busy.
+        // Tests write little, so a large preallocation would only waste disk I/O.
         configuration.preallocateBytes = 64 << 10
         var settings = EnsembleSettings(configuration: ensemble, myID: member.id)
         settings.initLimitTicks = 100
         settings.syncLimitTicks = 20
         settings.leaderTimeoutMilliseconds = 0
-        // Who was elected by a server that is gone now must not keep the others waiting.
+        // A leader whose supporting voter has since died must give up quickly, so that the others can elect again.
         settings.epochWaitMilliseconds = 500
         modes.apply(to: &settings)
         configuration.ensemble = settings

@@ -4,7 +4,7 @@ import ConclaveReplica
 import ConclaveSystem
 import Synchronization
 
-/// Writes the audit log on a thread of its own. Nobody waits for it: lines that find no room are counted and lost.
+/// Writes the audit log on its own thread. Callers never block: if the backlog is full, lines are dropped and counted.
 final class AuditLog: Sendable {
     /// Fired when everything before ``finish()`` has been written.
     let isDone = OneShot<Void>()
@@ -16,14 +16,14 @@ final class AuditLog: Sendable {
     private let user = HostFacts.environment("USER") ?? "conclave"
     private let log: ServerLog
 
-    /// Takes over the file.
+    /// Takes ownership of `file` and starts the writer thread.
     init(_ file: AuditFile, backlogBytes: Int = Limits.auditBacklog.value, log: ServerLog) throws(SystemError) {
         self.backlogBytes = backlogBytes
         self.log = log
         _ = try ThreadHandle(name: "conclave-audit") { [self] in write(to: file) }
     }
 
-    /// Since the start.
+    /// The number of lines that have been dropped since the server started.
     var lostLines: Int { lost.load(ordering: .relaxed) }
 
     func record(_ entries: [AuditEntry], at wall: WallTime) {
@@ -61,11 +61,11 @@ final class AuditLog: Sendable {
     }
 }
 
-/// The file `PATH`, and the older ones `PATH.1` to `PATH.9`. Every call blocks.
+/// An audit file `PATH` that is rotated by size to `PATH.1` through `PATH.9`. Every call blocks.
 struct AuditFile: Sendable {
     private static let fileCount = 10
 
-    /// `-` for the standard output.
+    /// The path of the current file, or `-` for standard output.
     let path: String
     private let limitBytes: Int64
     private var descriptor: FileDescriptor?
@@ -80,7 +80,7 @@ struct AuditFile: Sendable {
         guard path != "-" else { return try FileDescriptor.standardOutput.writeAll(bytes) }
         let size = PrivateFile.stamp(path)?.sizeBytes ?? 0
         if size >= limitBytes { try roll() }
-        // Somebody may have moved the file away.
+        // Also reopen the file if it is missing or empty, because another program may have rotated it.
         if size == 0 || size >= limitBytes { close() }
         if descriptor == nil { descriptor = try PrivateFile.append(to: path) }
         try descriptor?.writeAll(bytes)

@@ -2,10 +2,10 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveTLS
 
-/// Says what is wrong with one set of keys, what a reload has done, and in time that something ends.
+/// Produces the log events for one set of TLS stores: reload results, and advance warnings of expiry.
 struct CertificateWatch {
     let store: Gatekeeper.Store
-    /// As of the last reload.
+    /// The expiry dates found in the stores when they were last loaded.
     private(set) var deadlines: [TLSDeadline]
     private var warned: [TLSDeadline.Kind: (of: TLSDeadline, at: CalendarTime)] = [:]
 
@@ -14,7 +14,7 @@ struct CertificateWatch {
         deadlines = TLSDeadline.all(in: store.source.context)
     }
 
-    /// At most one a day for the same thing.
+    /// Returns the expiry warnings that are due. The same warning is repeated at most once a day.
     mutating func warnings(at now: CalendarTime) -> [ServerEvent] {
         deadlines.compactMap { deadline in
             guard deadline.warningStart <= now else { return nil }
@@ -25,7 +25,7 @@ struct CertificateWatch {
                 return nil
             }
             warned[deadline.kind] = (deadline, now)
-            // A CA that has ended may just have been left in a store.
+            // An expired CA certificate is only a warning, because it may be an unused leftover in the trust store.
             return ServerEvent(
                 hasEnded && deadline.kind != .authority ? .error : .warning,
                 "\(deadline.what) \(hasEnded ? "expired" : "expires") on \(deadline.end)", .certificateEnding)

@@ -4,37 +4,38 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Decides who somebody is whose handshake has succeeded, for all ports.
+/// Admits or refuses a peer after its TLS handshake on any port, and determines the peer's identity.
 ///
-/// It goes by the stores as they are now, which may be newer than those of the handshake. What any list revokes is revoked at
-/// every port.
+/// It uses the current stores, which may have been reloaded since the handshake began. A certificate that any store's
+/// CRL revokes is refused on every port.
 struct Gatekeeper: Sendable {
-    /// One set of keys, by its name in the log and in metrics.
+    /// A key store and trust store, with the name that logs and metrics use for them.
     struct Store: Sendable {
         let name: String
         let source: TLSSource
         let reloads: Bool
     }
 
-    /// A connection that may go on.
+    /// A connection that has passed the checks.
     struct Admitted {
         let socket: Socket
         let tls: TLSEngine?
-        /// Its id in the scheme `x509`, or why its certificate gives it none; `nil` if it has shown none.
+        /// The peer's `x509` identity, or the reason why its certificate gives none. It is `nil` if the peer presented
+        /// no certificate.
         var identity: Result<String, SecurityError>?
     }
 
     var stores: [Store] = []
-    /// Those of the ports for clients.
+    /// The TLS stores of the client ports.
     var clients: TLSSource?
-    /// Whether a client's certificate must be for its address.
+    /// Whether a client's certificate must match the address from which it connects.
     var verifiesClientHosts = false
-    /// The alternative name that is the identity; `nil` for the subject.
+    /// The kind of subject alternative name that identifies a peer, or `nil` to use the certificate's subject.
     var identityName: AlternativeName.Kind?
     var superSubject: String?
 
-    /// - Returns: `nil` if the peer has left.
-    /// - Throws: why it is refused. Its socket is closed then.
+    /// - Returns: the admitted connection, or `nil` if the peer disconnected during the handshake.
+    /// - Throws: the reason for refusing the peer, whose socket is then closed.
     func admit(_ outcome: TLSHandshake.Outcome, at port: AccessPort, from address: String) throws(SecurityError)
         -> Admitted?
     {
@@ -55,15 +56,18 @@ struct Gatekeeper: Sendable {
         }
     }
 
-    /// A server's certificate is compared with the id that it claims instead: ``PeerAdmission``.
+    /// Returns an error if a client's certificate must match its address and does not. For servers, ``PeerAdmission``
+    /// instead checks the certificate against the claimed server id.
     private func hostObjection(to engine: TLSEngine?, from address: String) -> SecurityError? {
         guard verifiesClientHosts, let engine, let leaf = engine.peer, !engine.isPeer(at: address) else { return nil }
         return SecurityError("its certificate is for \(leaf.names) (ssl.clientHostnameVerification)")
     }
 
-    /// Why a certificate that the admin port trusts is no identity there: the ports for clients would refuse it.
+    /// Returns why a certificate that the admin port trusts gives no identity, which is the case if the client ports
+    /// would not accept it.
     ///
-    /// The super user's may be of a CA of the servers alone. They may do everything anyway.
+    /// The super user's certificate may come from a CA that is trusted only for servers, because servers have full
+    /// access anyway.
     private func doubt(
         about path: CertificatePath, _ engine: TLSEngine, isSuper: Bool, from address: String
     ) -> SecurityError? {
@@ -78,7 +82,7 @@ struct Gatekeeper: Sendable {
         return SecurityError("no port for clients asks for certificates")
     }
 
-    /// Why a connection has to end because a certificate of its peer has been revoked.
+    /// Returns an error if any store has revoked a certificate in the peer's chain.
     func revocation(of engine: TLSEngine?) -> SecurityError? {
         guard let engine, let path = engine.peerPath else { return nil }
         for store in stores {
@@ -88,7 +92,7 @@ struct Gatekeeper: Sendable {
         return nil
     }
 
-    /// Trust stores that revoke certificates although nobody looks at their lists.
+    /// Warnings about trust stores that contain CRLs while revocation checking is disabled.
     var unusedLists: [String] {
         let settings = stores.map(\.source.context.settings)
         let used = settings.filter(\.checksRevocation).map(\.trustStore?.path)

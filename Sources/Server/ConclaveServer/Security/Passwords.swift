@@ -3,16 +3,16 @@ import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 
-/// Who logs in with which password, as the file of users and the login file say.
+/// The SASL credentials from the users file and the JAAS login file.
 struct Passwords: Sendable {
     private(set) var clients: [Login] = []
-    /// Who may log in as a server, and as whom this server does elsewhere.
+    /// The credentials that other servers may use. `own` is what this server uses to log in to them.
     private(set) var servers: [Login] = []
     private(set) var own: Login?
     private(set) var kerberos: KerberosKeys?
     /// Whether the login file has the section for clients.
     private(set) var hasSection = false
-    /// Whether the file of users has nothing in it, not even a comment.
+    /// Whether the users file is blank, without even a comment.
     private(set) var isListEmpty = false
     private(set) var warnings: [String] = []
 
@@ -53,7 +53,7 @@ struct Passwords: Sendable {
         }
     }
 
-    /// Why these look like a mistake, in place of others that are in use.
+    /// Returns a reason to keep the `old` credentials if the reloaded files seem to have been emptied by mistake.
     func loss(against old: Passwords) -> String? {
         if isListEmpty, !old.isListEmpty { return "the file of conclave.users is empty; leave a comment in it" }
         if old.hasSection, !hasSection { return "the login file has lost its section for clients" }
@@ -64,7 +64,7 @@ struct Passwords: Sendable {
         [settings.loginFile.map(LoginFile.path), settings.usersFile].compactMap(\.self)
     }
 
-    /// The environment, and those of Java's properties that login files use.
+    /// Returns the variables that a login file can reference: common Java properties, the environment and `-D` options.
     private static func variables(_ settings: SecuritySettings) -> [String: String] {
         let (host, account) = (HostFacts.current, HostFacts.account())
         let standard = [
@@ -85,23 +85,24 @@ struct Passwords: Sendable {
     }
 }
 
-/// Reads the ``Passwords`` again when their files change. For one thread at a time.
+/// Reloads the ``Passwords`` when their files change. Only one thread may use a value at a time.
 struct PasswordReload: Sendable {
     enum Change: Sendable {
         case none
-        /// A file has changed, and may be half written: it counts if the next look finds it the same.
+        /// A file has changed and may be partly written. It is loaded if the next poll finds no further change.
         case unsettled
         case reloaded(Passwords)
         case failed(String)
     }
 
-    /// What is in use.
+    /// The credentials that the server currently uses.
     var current: Passwords?
     private let configuration: ServerConfiguration
     private var used: [PrivateFile.Stamp?]
     private var seen: [PrivateFile.Stamp?]
 
-    /// To be made before the files are read for the first time. Blocks.
+    /// Records the state of the files, blocking on file I/O. Create this value before first reading the files, so that
+    /// no change is missed.
     init(_ configuration: ServerConfiguration) {
         self.configuration = configuration
         used = Passwords.files(of: configuration.security).map(PrivateFile.stamp)
@@ -110,7 +111,7 @@ struct PasswordReload: Sendable {
 
     var hasFiles: Bool { !used.isEmpty }
 
-    /// Blocks.
+    /// Checks the files and reloads them once a change has settled. Blocks on file I/O.
     mutating func look() -> Change {
         let stamps = { [configuration] in Passwords.files(of: configuration.security).map(PrivateFile.stamp) }
         let before = exchange(&seen, with: stamps())

@@ -4,9 +4,10 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Has stores and passwords read again when their files change, and tells what there is to say of them. Lives on its loop.
+/// Polls the TLS stores and password files, reloads them when they change, and logs the results. It is confined to its
+/// event loop.
 final class SecurityWatch {
-    /// Between two looks at a file that has just changed.
+    /// The delay before a file that has just changed is checked again.
     private static let settlingMilliseconds: Int64 = 300
 
     private(set) var certificates: [CertificateWatch]
@@ -15,9 +16,9 @@ final class SecurityWatch {
     private let intervalMilliseconds: Int64
     private let log: ServerLog
     private var unusedLists: [String]
-    /// The next look at the passwords; `nil` during one.
+    /// The next scheduled check of the password files, or `nil` while a check is running.
     private var nextLook: (timer: TimerToken, passwords: PasswordReload)?
-    /// `nil` when the watch has ended.
+    /// The callbacks for reloaded stores and passwords, or `nil` after ``stop()``.
     private var handlers: (newLists: () -> Void, newPasswords: (Passwords) -> Void)?
 
     init(_ gatekeeper: Gatekeeper, on loop: EventLoop, everyMilliseconds interval: Int64, log: ServerLog) {
@@ -37,7 +38,7 @@ final class SecurityWatch {
 
     func stop() { handlers = nil }
 
-    /// Looks at all files, also at stores that are not watched.
+    /// Checks all files now, including stores for which automatic reloading is disabled.
     func lookNow() {
         for index in certificates.indices { refresh(index) }
         guard let (timer, passwords) = nextLook else { return }
@@ -58,7 +59,7 @@ final class SecurityWatch {
         let now = CalendarTime(SystemClock.wallTime())
         var told: Set<String> = []
         for index in certificates.indices {
-            // One file often serves several ports.
+            // Several ports often share one file, so log each distinct warning only once.
             for event in certificates[index].warnings(at: now) where told.insert(event.message).inserted {
                 log.record(event)
             }
@@ -92,7 +93,7 @@ final class SecurityWatch {
             watch.nextLook = nil
             let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
             do {
-                // A disk may stand still.
+                // Read the files on another thread, so that a stalled disk cannot block the event loop.
                 _ = try ThreadHandle(name: "conclave-users") {
                     var passwords = passwords
                     let change = passwords.look()

@@ -7,13 +7,13 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Handshakes and logins of clients, certificates and the audit log.
+/// Handles clients' TLS handshakes and Kerberos logins, certificate revocation, and the audit log.
 extension ServerDriver {
-    /// Words that tell sessions, paths, addresses or settings, or reset statistics.
+    /// The four-letter words that reveal sessions, paths, addresses or settings, or that reset statistics.
     private static let tellingWords: Set<String> = [
         "dump", "cons", "stat", "wchc", "wchp", "envi", "conf", "srst", "crst",
     ]
-    /// How long the end of a server waits for the last lines of the audit log.
+    /// How long shutdown waits for the audit log to be flushed.
     private static let auditPatienceMilliseconds: Int64 = 5_000
 
     func watchSecurity() {
@@ -34,7 +34,7 @@ extension ServerDriver {
         monitor.closeRevoked(by: security.gatekeeper.revocation)
     }
 
-    /// The machine hears of a client only when its handshake is over.
+    /// Runs a client's TLS handshake. The state machine learns of the connection only after the handshake succeeds.
     func shakeHands(_ socket: Socket, _ peer: SocketAddress?, _ address: String, allowsPlain: Bool) {
         guard let source = security.clients else { preconditionFailure("a port for TLS was opened without a key") }
         handshakes.accept(socket, source.context, allowsPlain: allowsPlain) { [self] outcome in
@@ -43,7 +43,8 @@ extension ServerDriver {
         }
     }
 
-    /// What becomes of a handshake at a port for clients or at the admin port; `nil` if the socket is closed.
+    /// Checks the result of a handshake on a client port or the admin port. Returns `nil` if the peer was refused or
+    /// has disconnected.
     func admit(
         _ outcome: TLSHandshake.Outcome, at port: AccessPort, from address: String
     ) -> Gatekeeper.Admitted? {
@@ -76,7 +77,7 @@ extension ServerDriver {
         if connections[id] != nil { replica.handle(.judged(step), on: id, at: moment) }
     }
 
-    /// What is said in place of the answer to a four-letter word; `nil` if it is answered.
+    /// Returns the refusal to send if this peer may not use the four-letter word, or `nil` if it may.
     static func refusal(of word: String, from peer: SocketAddress?, _ settings: SecuritySettings) -> String? {
         guard settings.tellsOnlyLoopback ?? !settings.requiredSchemes.isEmpty, tellingWords.contains(word),
             peer?.isLoopback != true
@@ -84,13 +85,13 @@ extension ServerDriver {
         return "\(word) is answered only on the server's own machine (conclave.wordsFrom).\n"
     }
 
-    /// Writes a line after those that the machine has.
+    /// Writes the state machine's pending audit entries and then `entry`, which keeps the log in order.
     func writeAudit(_ entry: AuditEntry) {
         replica.takeOutput(into: &output, endsTurn: false)
         audit?.record(exchange(&output.audit, with: []) + [entry], at: SystemClock.wallTime())
     }
 
-    /// Lets the audit log write its last lines, unless its disk stands still.
+    /// Flushes the audit log and then calls `end`. If the disk is stalled, `end` is called after a timeout.
     func finishAudit(then end: @escaping @Sendable () -> Void) {
         guard let audit else { return end() }
         writeAudit(AuditEntry("serverStop", .invoked))

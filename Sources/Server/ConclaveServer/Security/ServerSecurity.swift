@@ -16,11 +16,11 @@ struct ServerSecurity: Sendable {
     private(set) var peers = PeerSecurity()
     private(set) var warnings: [String] = []
 
-    /// `nil` if no port for clients speaks TLS.
+    /// The TLS stores for clients, or `nil` if no client port uses TLS.
     var clients: TLSSource? { gatekeeper.clients }
 
-    /// Blocks.
-    /// - Throws: `.badConfiguration` if any protection that is asked for cannot be given.
+    /// Loads the stores and password files. Blocks on file I/O.
+    /// - Throws: `.badConfiguration` if a configured protection cannot be provided.
     init(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
         passwordReload = PasswordReload(configuration)
         do {
@@ -41,7 +41,8 @@ struct ServerSecurity: Sendable {
         }
     }
 
-    /// Takes the keys of the admin port, which a server can do without, and with that has all that it uses.
+    /// Adds the admin port's TLS stores, if it has any. All stores are then known, so this also warns about unused
+    /// CRLs.
     mutating func complete(admin: TLSSource?, _ settings: SecuritySettings) {
         if let admin { add("admin", admin, reloads: settings.quorumKeys.reloads) }
         warnings += gatekeeper.unusedLists
@@ -64,7 +65,7 @@ struct ServerSecurity: Sendable {
         access.logins = passwords.clients
         warnings += passwords.warnings
         if let keys = passwords.kerberos { try loadKerberos(keys, settings) }
-        // A file may get users later.
+        // Enable SASL even if the files list no users yet, because a reload may add some.
         if !access.logins.isEmpty || kerberos != nil || settings.usersFile != nil || passwords.hasSection {
             access.schemes.append(.sasl)
         }
@@ -117,7 +118,7 @@ struct ServerSecurity: Sendable {
         for case let path? in [context.settings.keyStore?.path, context.settings.keyStore?.passwordPath] {
             checkMode(of: path)
         }
-        // What has expired is an error in the log, every day.
+        // Expired certificates are left out here, because `CertificateWatch` logs them every day.
         for flaw in TLSFlaw.all(in: context, at: CalendarTime(SystemClock.wallTime()))
         where flaw.kind != .expired && !warnings.contains(flaw.description) { warnings.append(flaw.description) }
     }
@@ -129,7 +130,8 @@ struct ServerSecurity: Sendable {
 }
 
 extension ServerSecurity {
-    /// One sentence that names the ports at which strangers on other machines get in; none if there is no such port.
+    /// Returns one warning that lists the ports on which other machines can connect without authentication, or no
+    /// warning if there is no such port.
     func exposure(plain: [SocketAddress], secure: [SocketAddress], peers addresses: [SocketAddress]) -> [String] {
         let isEnforced =
             !access.requiredSchemes.isEmpty && access.requiredSchemes.allSatisfy { $0 == .x509 || $0 == .sasl }
@@ -147,24 +149,24 @@ extension ServerSecurity {
     }
 }
 
-/// How servers prove themselves to each other. By default they do not.
+/// How servers authenticate to each other. By default they do not.
 struct PeerSecurity: Sendable {
     var settings = PeerSecuritySettings()
     var tls: TLSSource?
-    /// The same, unless dialling has a key of its own.
+    /// The TLS stores for outgoing connections. They equal `tls` unless a separate client key store is configured.
     var diallingTLS: TLSSource?
     var admission = PeerAdmission()
-    /// Who may log in here, and as whom this server does elsewhere.
+    /// The credentials that other servers may use. `own` is what this server uses to log in to them.
     var logins: [Login] = []
     var own: Login?
-    /// Random bytes of which nonces are made.
+    /// The random bytes from which SASL nonces are derived.
     var secret: [UInt8] = []
 
-    /// Whether nobody gets in without a certificate or a password.
+    /// Whether every peer must present a certificate or a password.
     var isClosed: Bool {
         settings.requiresLogin || !settings.unifiesPorts && tls?.context.settings.clientAuthentication == .need
     }
 
-    /// Whether an accepted connection is looked at before the machine hears of it.
+    /// Whether an incoming connection must pass a ``PeerGate`` before the state machine learns of it.
     var hasGate: Bool { settings.offersLogin || admission.refusesUnlisted || admission.checksCertificate }
 }

@@ -6,7 +6,7 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveTree
 
-/// A data directory that has been locked and read: the tree, and the store that goes on from there.
+/// A data directory that has been locked and recovered, with the loaded tree and the open store.
 struct OpenedData {
     let store: Store<FileDisk>
     let tree: DataTree
@@ -14,21 +14,21 @@ struct OpenedData {
     let found: MemberData
     /// The newest transactions, for servers that catch up.
     let recent: [Transaction]
-    /// Of the recovery.
+    /// Measurements of the recovery, such as its duration and the number of replayed transactions.
     let statistics: StorageStatistics
-    /// What an operator should know.
+    /// Warnings to log for the operator.
     let warnings: [String]
 
     var recovered: Recovered { found.recovered }
 
-    /// Locks and reads the directories of a configuration. Blocks.
+    /// Locks the configured directories and recovers their data. Blocks on file I/O.
     ///
-    /// - Throws: `.storageFailure` if they are in use, cannot be written, or hold what cannot be trusted.
+    /// - Throws: `.storageFailure` if the directories are in use, cannot be written, or hold unusable data.
     static func open(
         _ configuration: ServerConfiguration, treeOptions: TreeOptions, seed: UInt64, isTemporary: Bool
     ) throws(ZooKeeperError) -> OpenedData {
         let start = SystemClock.now()
-        // The log goes on while there is room for a transaction, though not for the next step.
+        // Skip preallocation on a nearly full disk, so that the log keeps working while single transactions still fit.
         var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, closesFolders: true)
         var locks: [DirectoryLock] = []
         do {
@@ -91,7 +91,7 @@ struct OpenedData {
         }
     }
 
-    /// - Returns: warnings that tell what was done.
+    /// Carries out the operator's pending `conclave data` decisions, and returns warnings that describe what was done.
     private static func carryOutDecisions(_ configuration: ServerConfiguration, on disk: FileDisk, seed: UInt64)
         throws(StorageError) -> [String]
     {
@@ -108,7 +108,7 @@ struct OpenedData {
     private static func exposure(of directory: String) -> String? {
         var disk = FileDisk()
         let folder = directory + "/" + FileName.versionDirectory
-        // The recovery has listed it a moment ago.
+        // Recovery has just listed this folder, so an error is unlikely and only suppresses the warning.
         guard disk.isOpenToOthers(folder), let names = try? disk.list(folder),
             names.isEmpty || names.contains(where: { PrivateFile.stamp(folder + "/" + $0)?.isPublic == true })
         else { return nil }
@@ -116,7 +116,8 @@ struct OpenedData {
             "every user of this machine may read the data in \(directory), whatever the ACLs say; chmod o-rx ends that"
     }
 
-    /// Whether a list is the result of a reconfiguration. Its version does not tell: that stays when a person edits the file.
+    /// Returns whether `list` matches the configuration that the ensemble committed. The version alone is not enough,
+    /// because it stays the same when an operator edits the file.
     private static func wasAgreedOn(_ list: EnsembleConfiguration, _ tree: DataTree) -> Bool {
         guard list.version != 0, let node = tree.find("/zookeeper/config"),
             let agreed = try? EnsembleConfiguration(text: String(decoding: tree.data(of: node) ?? [], as: UTF8.self))
@@ -124,8 +125,9 @@ struct OpenedData {
         return agreed.version == list.version && agreed.voters == list.voters
     }
 
-    /// Whether a server has stood alone and had sessions, but never a node. Three of those are as good as new, and would
-    /// otherwise be three histories.
+    /// Returns whether the server has only run standalone and never stored a user's node. Such data can be discarded.
+    /// Otherwise servers that were each tried out alone would have conflicting histories and could not form an
+    /// ensemble.
     private static func wasOnlyTried(_ found: MemberData, _ tree: DataTree) -> Bool {
         let wasAlone = found.lineage.record.map { $0.company == .alone } ?? (tree.lastProcessed > .zero)
         guard wasAlone, found.soundness == .whole, found.epochs.current == 0, tree.lastProcessed.epoch == 0 else {
@@ -136,7 +138,7 @@ struct OpenedData {
         return tree.nodeCount == fresh.nodeCount && tree.stat(of: root) == fresh.stat(of: freshRoot)
     }
 
-    /// Nobody can heal the only voter.
+    /// Throws if the data is corrupt, because the only voter has no other server to recover from.
     private static func refuseDamage(_ found: MemberData) throws(StorageError) {
         guard case .damaged(let error, _) = found.soundness else { return }
         throw StorageError(
@@ -144,7 +146,7 @@ struct OpenedData {
             advice: "Restore a backup; or, to go on without what is lost, run: " + found.lastResort)
     }
 
-    /// Problems that would lose data if the server went on.
+    /// Throws for load problems that would lose data if the server continued.
     private static func refuse(_ problems: [LoadProblem]) throws(StorageError) {
         for problem in problems {
             switch problem {
@@ -157,10 +159,11 @@ struct OpenedData {
 }
 
 extension ServerConfiguration {
-    /// Whether the operator has decided that this server leaves its ensemble, so that its stored list does not count.
+    /// Whether the operator has decided that this server leaves its ensemble, so that its stored server list is
+    /// ignored.
     var continuesAlone: Bool {
         var disk = FileDisk()
-        // The start says what is wrong with a folder that cannot be read.
+        // Ignore errors here, because startup reports an unreadable data directory.
         return (try? disk.exists(PathText.join(dataDirectory, Decision.continueAlone.fileName))) == true
     }
 
@@ -182,12 +185,13 @@ extension ServerConfiguration {
         options.seed = seed
         options.preallocateBytes = Int(preallocateBytes)
         options.zeroedBytes = 256 << 10
-        // No limit by default: clean-up jobs that keep the newest few logs rely on a snapshot for each.
+        // There is no size limit by default, because cleanup jobs that keep the newest few logs assume one log for each
+        // snapshot.
         options.logSizeLimitBytes = logSizeLimitBytes
         options.forceSync = forceSync
         options.retainSnapshots = retainedSnapshots
         options.trustEmptySnapshot = trustsMissingSnapshot
-        // Nobody has the data of a server that stands alone: it begins, as Apache's does.
+        // A standalone server cannot fetch data from another server, so it always creates a database, as Apache's does.
         options.autoCreate = createsDatabase || ensemble == nil
         options.writesDigest = digestEnabled
         return options

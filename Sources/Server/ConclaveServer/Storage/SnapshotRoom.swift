@@ -2,27 +2,29 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveSystem
 
-/// What writing a snapshot takes, asked for before it begins.
+/// Checks that there are enough disk space and file descriptors before a snapshot begins.
 ///
-/// An error of storage ends the server, because nobody knows then what is on the disk. A snapshot can wait instead: without it only
-/// the next start takes longer. So none is begun that could not be finished, or that would take the last room from the log.
+/// Any storage error stops the server, whereas postponing a snapshot only makes the next start slower. A snapshot is
+/// therefore not started if it could not finish or would leave too little space for the log.
 struct SnapshotRoom: Sendable {
-    /// Where snapshots lie.
+    /// The snapshot folder.
     let directory: String
-    /// Where logs lie, if the server purges them.
+    /// The log folder, or `nil` if purging is disabled.
     var purgedLogs: String?
 
-    /// The room that a snapshot leaves to logs and epochs.
+    /// The free space that must remain for logs and epoch files after a snapshot.
     private static let logBytes: Int64 = 16 << 20
-    /// A snapshot that lets a purge remove long logs leaves only this much, because nothing else can free the disk.
+    /// The smaller reserve that applies when the snapshot would let a purge free more than its own size, because
+    /// nothing else can free that space.
     private static let leastLogBytes: Int64 = 1 << 20
-    /// A snapshot is written and read back while a log begins; a few more are for others.
+    /// The descriptors that must be free: enough to write and verify a snapshot while a new log is opened, plus a
+    /// margin.
     static let descriptorCount = 8
 
-    /// Blocks for some milliseconds.
+    /// Returns a description of the missing resource, or `nil` if the snapshot can begin. Blocks for a few
+    /// milliseconds.
     ///
-    /// - Parameter bytes: how long the file will be, about.
-    /// - Returns: what is missing, for people; `nil` if nothing is.
+    /// - Parameter bytes: the estimated size of the snapshot.
     func shortage(for bytes: Int64) -> String? {
         var held: [FileDescriptor] = []
         defer { for descriptor in held { descriptor.close() } }
@@ -51,7 +53,7 @@ struct SnapshotRoom: Sendable {
         }
     }
 
-    /// Names the folders that take room and are not needed to serve.
+    /// A hint that names the folders of set-aside files, which the operator can move to free space.
     private var advice: String {
         var disk = FileDisk()
         let kept = [FileName.damaged, FileName.replaced].map { directory + "/" + $0 }

@@ -4,28 +4,31 @@ import ConclaveStorage
 import ConclaveSystem
 import Synchronization
 
-/// The two threads that use the disk: one for the log, one for background jobs. Each works in the order in which it is asked.
+/// Runs the two disk threads: one for the log and one for background jobs. Each performs its requests in order and
+/// reports the results.
 ///
-/// Whatever they find out they report. The first error ends both; it is the last report, made when neither touches a file any more.
+/// The first error stops both threads. It is reported last, when neither thread uses any file.
 final class StorageWorker: Sendable {
     enum Report: Sendable {
-        /// - Parameter microseconds: how long it took.
+        /// - Parameter microseconds: how long the request took.
         case done(StorageReport, microseconds: Int64)
         case failed(StorageError)
         case stopped
     }
 
-    /// A batch and the end of a file; a slice of a snapshot, a part of a history and a purge: never more at once, with some room.
+    /// The queue limits are generous. At most a batch and a log roll are pending on the log thread, and a snapshot
+    /// slice, a log read and a purge on the background thread.
     private let log = BlockingQueue<StorageRequest>(limit: 64)
     private let backgroundJobs = BlockingQueue<StorageRequest>(limit: 64)
     private let gate: FaultGate
     private let room: SnapshotRoom
     private let report: @Sendable (Report) -> Void
     private let threads = Mutex<[ThreadHandle]>([])
-    /// Asking for room takes it for a moment, and descriptors too. The log must not need either just then.
+    /// The check for snapshot space briefly claims that space and some descriptors. This lock keeps the log from
+    /// needing them at the same moment.
     private let roomLock = Mutex(())
     private let isOver = Atomic(false)
-    /// How the thread has ended that was the first to.
+    /// The final report of whichever thread ended first.
     private let firstEnd = Mutex<Report?>(nil)
 
     /// Starts the threads.
@@ -46,7 +49,7 @@ final class StorageWorker: Sendable {
         precondition(isTaken || hasEnded, "more requests for the disk than can be under way")
     }
 
-    /// Drops what has been ordered and reports `.stopped`; the files stay as they are.
+    /// Discards the queued requests and reports `.stopped`, without cleaning up any file.
     func kill() {
         gate.kill()
         close()
@@ -87,7 +90,8 @@ final class StorageWorker: Sendable {
                 while !batch.isEmpty, gate.passDisk(), !isOver.load(ordering: .relaxed) {
                     let start = SystemClock.now()
                     let isLast = if case .close = batch[0] { true } else { false }
-                    // The request is gone before its report, so that the machine can use its memory again.
+                    // Release the request before reporting, so that the state machine can reuse its buffer without a
+                    // copy.
                     let outcome = try perform(batch.removeFirst(), &performer)
                     if let outcome {
                         report(
@@ -111,7 +115,7 @@ final class StorageWorker: Sendable {
         return try roomLock.withLock { _ throws(StorageError) in try performer.perform(request) }
     }
 
-    /// A snapshot that has no room does not begin.
+    /// Returns a report that postpones a snapshot if resources are short, or `nil` if the request can run.
     private func shortage(_ request: StorageRequest) -> StorageReport? {
         guard let (bytes, serial) = request.neededRoom,
             let missing = gate.shortage ?? roomLock.withLock({ _ in room.shortage(for: Int64(bytes)) })
@@ -121,7 +125,7 @@ final class StorageWorker: Sendable {
 }
 
 /// Moves a value into a thread's closure once.
-// SAFETY: Whoever made the value only hands it over, and only the new thread takes it, after it was stored.
+// SAFETY: The creator never touches the value after storing it, and only the new thread takes it.
 private final class Handover<Value>: @unchecked Sendable {
     private var value: Value?
 

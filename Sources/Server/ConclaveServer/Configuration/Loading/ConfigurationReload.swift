@@ -12,14 +12,16 @@ package struct ConfigurationReload: Sendable {
         "fsync.warningthresholdms": { $0.slowSyncMilliseconds = $1.slowSyncMilliseconds },
     ]
 
-    /// What is in force.
+    /// The raw value of each key as the running server uses it.
     private var values: [String: String]
 
     package init(_ started: LoadedConfiguration) { values = started.values }
 
-    /// - Returns: lines for the log. They name keys, never values.
+    /// Compares a reloaded configuration with the current values, and records the changes that need no restart.
+    ///
+    /// - Returns: events for the log. They name keys but never values, which may be secret.
     package mutating func take(_ new: LoadedConfiguration) -> [ServerEvent] {
-        // A reconfiguration has rewritten these lines, and is in force.
+        // If a reconfiguration has rewritten the file, the lines that it changed are not reported as needing a restart.
         let wasRewritten = new.values["dynamicConfigFile"].map { $0 != values["dynamicConfigFile"] } ?? false
         let changed = Set(values.keys).union(new.values.keys).sorted().filter {
             values[$0] != new.values[$0] && !(wasRewritten && StaticFile.mayRewrite($0))

@@ -2,9 +2,10 @@ import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 
-/// Where a server's configuration comes from. It can be read any number of times, and nothing is written.
+/// Loads a server's configuration from its file and environment. Loading writes nothing and can be repeated.
 ///
-/// Of several values for a key the first counts: `CONCLAVE_CFG_…`, the file or else `ZOO_…`, Java's options, defaults.
+/// In descending order of precedence, values come from `CONCLAVE_CFG_…` variables, the file (or `ZOO_…` variables if
+/// there is no file), Java options, and the defaults.
 package struct ConfigurationSource: Sendable {
     private typealias Assignment = ServerEnvironment.Assignment
 
@@ -13,7 +14,8 @@ package struct ConfigurationSource: Sendable {
     private let javaOptions: JavaOptions
     private let hostName: String
 
-    /// - Parameter file: with one, no `ZOO_…` variable is read: Apache's scripts leave some in many environments.
+    /// - Parameter file: the configuration file. If it is given, `ZOO_…` variables are ignored, because Apache's
+    ///   scripts leave some of them set in many environments.
     package init(file: String?, environment: [String: String] = [:], hostName: String = "") {
         self.file = file
         self.environment = ServerEnvironment(environment)
@@ -26,9 +28,10 @@ package struct ConfigurationSource: Sendable {
     package var variables: [String] { environment.ownNames }
     private var isImage: Bool { file == nil && environment.hasImageVariables }
 
-    /// Blocks.
+    /// Reads and validates the configuration. Blocks on file I/O.
     ///
-    /// - Parameter warnings: gets those about variables also if this throws: a misspelt one may be the cause.
+    /// - Parameter warnings: receives the warnings. Warnings about variables are added even if loading throws, because
+    ///   a misspelt variable may be the cause.
     /// - Throws: `.badConfiguration`.
     package func load(warnings: inout [String]) throws(ZooKeeperError) -> LoadedConfiguration {
         let path = file == nil ? try mountedFile() : file
@@ -39,11 +42,12 @@ package struct ConfigurationSource: Sendable {
         var (configuration, found) = try parser.finish()
         found += configuration.takeFolders(of: parser)
         if isImage {
-            // Apache's defaults. As keys they would open the admin port.
+            // Apply Apache's default addresses directly, because setting an `admin.` key would also enable the admin
+            // port.
             configuration.http.adminAddress = configuration.http.adminAddress ?? "0.0.0.0"
             configuration.http.metricsAddress = configuration.http.metricsAddress ?? "0.0.0.0"
         }
-        // Members of ensembles are told when it is known which one this is.
+        // An ensemble member gets this warning later, once its id and its client address are known.
         if configuration.ensemble == nil, HostText.isLoopback(configuration.clientAddress),
             parser.line(of: "clientPortAddress") == 0, configuration.security.secureAddress == nil
         {
@@ -52,7 +56,7 @@ package struct ConfigurationSource: Sendable {
         }
         let declared = configuration.ensemble?.configuration
         let newID = try identify(&configuration, warnings: &found)
-        // A file that all members share is not theirs to rewrite.
+        // If the id comes from the environment, the members may share one file, which none of them should rewrite.
         let isShared = environment[ServerEnvironment.idVariable] != nil
         let isAssigned = assignments.contains { ServerList.contains(key: $0.key) || $0.key == "dynamicConfigFile" }
         if let path, !isAssigned, !isShared || parser.dynamicFile != nil {
@@ -79,14 +83,14 @@ package struct ConfigurationSource: Sendable {
         let all = (path == nil ? defaults(beside: assignments) : []) + assignments
         let last = Dictionary(all.enumerated().map { ($1.key, $0) }) { $1 }
         for (index, assignment) in all.enumerated() where last[assignment.key] == index {
-            // Beyond the lines of any file, and those of Java's options.
+            // Use line numbers that collide neither with a real file nor with the Java options.
             let line = 4 * ConfigurationFiles.sizeLimit + index
             parser.reader.origins[line] = assignment.origin
             try parser.take(Properties.Entry(key: assignment.key, value: assignment.value, line: line))
         }
         if let dynamic = parser.dynamicFile?.path {
             try parser.takeDynamic(Self.properties(dynamic), version: DynamicFile.version(ofFileNamed: dynamic))
-            // As long as the list stands in the main file, a change cannot have been under way.
+            // A pending reconfiguration can exist only once the server list has moved to a dynamic file.
             if let next = path.map({ ConfigurationFiles(main: $0).next }),
                 let bytes = try ServerConfiguration.read(next)
             {
@@ -97,7 +101,7 @@ package struct ConfigurationSource: Sendable {
         return parser
     }
 
-    /// Where clients connect if no variable says so.
+    /// Returns the entries that set the default client port, unless the variables configure one.
     private func defaults(beside assignments: [Assignment]) -> [Assignment] {
         let keys = assignments.map(\.key)
         if keys.contains(where: { $0.hasPrefix("server.") || $0 == "dynamicConfigFile" }) { return [] }
@@ -110,7 +114,8 @@ package struct ConfigurationSource: Sendable {
         return [Assignment(origin: "environment", key: "clientPort", value: "2181")]
     }
 
-    /// - Returns: the id, if the data directory does not have it yet.
+    /// Determines this server's id.
+    /// - Returns: the id if it still has to be written to `myid`, and otherwise `nil`.
     private func identify(_ configuration: inout ServerConfiguration, warnings: inout [String]) throws(ZooKeeperError)
         -> ServerID?
     {
@@ -130,7 +135,8 @@ package struct ConfigurationSource: Sendable {
         return stored == nil ? id : nil
     }
 
-    /// Takes the list that the servers have agreed on. Where clients connect stays as it was declared.
+    /// Replaces the configured server list with the list that the ensemble has stored in the data directory. The
+    /// configured client address is kept.
     private static func takeStoredList(
         into configuration: inout ServerConfiguration, inPlaceOf declared: EnsembleConfiguration,
         warnings: inout [String]
@@ -147,7 +153,8 @@ package struct ConfigurationSource: Sendable {
             warnings.append("server.\(member.id) is not so in \(files.main), which counts; reconfig changes that list")
         }
         guard stored.member(me.id) != nil else {
-            // Not the declared list: servers that have not been added yet could be a majority of it.
+            // Join with the stored list. In the configured list, servers that have not been added yet could form a
+            // majority.
             configuration.ensemble?.configuration = try stored.joined(by: me)
             return
         }

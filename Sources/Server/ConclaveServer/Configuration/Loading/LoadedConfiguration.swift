@@ -2,24 +2,24 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
 
-/// What a ``ConfigurationSource`` said at one moment.
+/// The result of loading a ``ConfigurationSource`` once.
 package struct LoadedConfiguration: Sendable {
     package var configuration: ServerConfiguration
-    /// The text of each key. Some are secrets.
+    /// The raw value of each key. Some values are secrets and must not be logged.
     let values: [String: String]
-    /// For the file `myid`, if there is none yet.
+    /// The id to write to `myid`, or `nil` if nothing needs to be written.
     private let newID: ServerID?
 
     package init(_ configuration: ServerConfiguration, values: [String: String] = [:], newID: ServerID? = nil) {
         (self.configuration, self.values, self.newID) = (configuration, values, newID)
     }
 
-    /// A member that passed over the list in its data directory could serve beside the others, and give out the same locks.
-    /// Blocks.
+    /// Throws if the configuration contradicts the server list stored in the data directory. A member that ignored that
+    /// list could serve separately from its ensemble and grant the same locks. Blocks on file I/O.
     package func checkStoredList() throws(ZooKeeperError) {
         guard !configuration.continuesAlone else { return }
         let files = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
-        // The start says what is wrong with a folder that cannot be read.
+        // Ignore read errors here, because startup reports an unreadable data directory.
         guard configuration.ensemble?.files != files, let stored = try? ConfigurationSource.list(in: files.main) else {
             return
         }
@@ -39,7 +39,8 @@ package struct LoadedConfiguration: Sendable {
             message: "\(files.main): \(text); list them, or leave that ensemble with 'conclave data continue-alone'")
     }
 
-    /// Writes `myid` if the id has come from the environment, so that a volume tells whose it is. Blocks.
+    /// Writes `myid` if the id came from the environment, so that the volume records which server owns it. Blocks on
+    /// file I/O.
     package func storeID() throws(ZooKeeperError) {
         guard let newID else { return }
         do throws(DiskError) {

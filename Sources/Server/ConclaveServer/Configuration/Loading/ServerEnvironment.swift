@@ -12,7 +12,7 @@ import ConclaveCore
 ///
 /// - Source: `Dockerfile` and `docker-entrypoint.sh` of 31z4/zookeeper-docker 3.9, for the names and defaults of `ZOO_…`.
 struct ServerEnvironment: Sendable {
-    /// A key with its value, and the variable that says so.
+    /// A key and its value, with the name of the variable that set it.
     struct Assignment: Equatable {
         let origin: String
         let key: String
@@ -32,10 +32,10 @@ struct ServerEnvironment: Sendable {
         ("ZOO_ADMINSERVER_ENABLED", "admin.enableServer", "true"),
         ("ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", nil),
     ]
-    /// Lines of a file, separated by blanks.
+    /// The variables that hold lines of a configuration file, separated by whitespace.
     private static let imageLists = ["ZOO_SERVERS", "ZOO_CFG_EXTRA"]
     private static let imageVariables = imageKeys.map(\.variable) + imageLists + ["ZOO_MY_ID", "ZOO_CONF_DIR"]
-    /// Keys that end in a number or a name of the user's.
+    /// The prefixes of keys that end in a number or name chosen by the user.
     private static let families = ["server.", "group.", "weight.", "authProvider.", "superUser."]
     private static let keys = ConfigurationKey.all.map(\.name).filter { !$0.hasSuffix(".") }
     private static let keysByLetters = Dictionary(keys.map { (letters(of: $0), $0) }) { first, _ in first }
@@ -48,11 +48,11 @@ struct ServerEnvironment: Sendable {
 
     subscript(name: String) -> String? { variables[name] }
 
-    /// Those of Conclave that are set, sorted.
+    /// The sorted names of the `CONCLAVE_CFG_…` and `CONCLAVE_MY_ID` variables that are set.
     var ownNames: [String] { variables.keys.filter { $0.hasPrefix(Self.prefix) || $0 == Self.idVariable }.sorted() }
     var hasImageVariables: Bool { Self.imageVariables.contains { variables[$0] != nil } }
 
-    /// What `CONCLAVE_CFG_…` say.
+    /// Returns the settings given by `CONCLAVE_CFG_…` variables.
     ///
     /// - Throws: `.badConfiguration` if two spellings give one key different values.
     func overrides(warnings: inout [String]) throws(ZooKeeperError) -> [Assignment] {
@@ -65,7 +65,7 @@ struct ServerEnvironment: Sendable {
                 warnings.append("unknown variable \(name) has no effect\(hint ?? "")")
                 continue
             }
-            // A secret that was made from a file often ends in a newline.
+            // Trim the value, because a secret that was created from a file often ends in a newline.
             let assignment = Assignment(origin: name, key: key, value: String(value[...].trimmed))
             if let other = found.updateValue(assignment, forKey: key), other.value != assignment.value {
                 throw ZooKeeperError(.badConfiguration, message: "\(other.origin) and \(name) both set \(key)")
@@ -74,7 +74,8 @@ struct ServerEnvironment: Sendable {
         return found.values.sorted { $0.origin < $1.origin }
     }
 
-    /// The file that the official image would write, but for its default list of servers.
+    /// Returns the entries of the `zoo.cfg` that Apache's official image would generate, except for its default server
+    /// list.
     func imageFile() throws(ZooKeeperError) -> [Assignment] {
         var all = Self.imageKeys.compactMap { variable, key, standard in
             (variables[variable] ?? standard).map {
@@ -87,7 +88,7 @@ struct ServerEnvironment: Sendable {
         }
         for name in Self.imageLists {
             let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)
-            // Such a word may be the rest of a password, so it must not be reported as an unknown key.
+            // A word without `=` may be the rest of a password, so it must not be quoted as an unknown key.
             if name == "ZOO_CFG_EXTRA", let index = words.firstIndex(where: { !$0.contains("=") }) {
                 let advice = "a value with blanks needs a variable \(Self.prefix)KEY"
                 throw ZooKeeperError(
@@ -98,7 +99,7 @@ struct ServerEnvironment: Sendable {
                 Assignment(origin: name, key: $0.key, value: $0.value)
             }
         }
-        // With the default list in its place, each replica would serve standalone.
+        // Falling back to the default server list would make each replica run standalone, so refuse to start.
         if variables["ZOO_SERVERS"] != nil,
             !all.contains(where: { $0.key.hasPrefix("server.") || $0.key == "dynamicConfigFile" })
         {
@@ -108,9 +109,10 @@ struct ServerEnvironment: Sendable {
         return all
     }
 
-    /// Warnings about variables that look as if they were meant for the server, and do nothing. They hold no values.
+    /// Returns warnings about variables that seem meant for the server but have no effect. The warnings contain no
+    /// values.
     ///
-    /// - Parameter file: takes the place of the official image's variables.
+    /// - Parameter file: a mounted configuration file, which overrides the `ZOO_…` variables.
     func strays(beside file: String?) -> [String] {
         variables.keys.sorted().compactMap { name in
             guard let start = ["ZOO_", "CONCLAVE_"].first(where: name.hasPrefix) else { return nil }
@@ -130,12 +132,13 @@ struct ServerEnvironment: Sendable {
                 ? NearestName.suggestion(for: name, among: Self.imageVariables)
                 : rest == "MYID" ? Self.idVariable : nil
             let hint = Self.key(named: rest).map(Self.hint) ?? near.map { "; did you mean \($0)?" }
-            // The other commands of the tool have many that begin with CONCLAVE_.
+            // Warn about a CONCLAVE_ variable only if it resembles a key, because other commands use that prefix too.
             return start == "ZOO_" || hint != nil ? "unknown variable \(name) has no effect\(hint ?? "")" : nil
         }
     }
 
-    /// The usual spelling: `ssl.keyStore.location` is `CONCLAVE_CFG_SSL_KEY_STORE_LOCATION`.
+    /// Returns the conventional variable name for a key: `ssl.keyStore.location` becomes
+    /// `CONCLAVE_CFG_SSL_KEY_STORE_LOCATION`.
     static func variable(for key: String) -> String {
         var (name, wasSmall) = (prefix, false)
         for character in key {
@@ -161,7 +164,8 @@ struct ServerEnvironment: Sendable {
 
     private static func letters(of name: String) -> String { name.filter { $0.isLetter || $0.isNumber }.uppercased() }
 
-    /// What Kubernetes sets for each Service: `ZOO_SERVICE_HOST`, `ZOO_PORT=tcp://…`, `ZOO_PORT_2181_TCP_ADDR` and so on.
+    /// Returns whether Kubernetes generated this variable for a Service, such as `ZOO_SERVICE_HOST`, `ZOO_PORT=tcp://…`
+    /// or `ZOO_PORT_2181_TCP_ADDR`.
     private static func isServiceLink(_ name: String, _ value: String) -> Bool {
         let words = name.split(separator: "_")
         if words.last == "PORT", ["tcp://", "udp://", "sctp://"].contains(where: value.hasPrefix) { return true }

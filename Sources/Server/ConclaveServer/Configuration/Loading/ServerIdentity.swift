@@ -3,14 +3,15 @@ import ConclaveCore
 
 /// The id that the environment gives a member of an ensemble.
 enum ServerIdentity: Equatable {
-    /// `CONCLAVE_MY_ID=3`.
+    /// An explicit id, such as `CONCLAVE_MY_ID=3`.
     case number(ServerID)
-    /// `CONCLAVE_MY_ID=ordinal` on the host `zk-2`: server 3, with the stem `zk-`.
+    /// An id derived from the host name by `CONCLAVE_MY_ID=ordinal`. The host `zk-2` is server 3 and has the stem
+    /// `zk-`.
     case ordinal(ServerID, stem: String)
-    /// `ZOO_MY_ID`, if it is set. As in the official image it counts only where there is no file `myid`.
+    /// The value of `ZOO_MY_ID`, if it is set. As in Apache's official image, an existing `myid` file overrides it.
     case image(ServerID?)
 
-    /// `nil` if only the file `myid` counts.
+    /// Returns `nil` if the environment gives no id, so that the `myid` file alone decides.
     init?(_ environment: ServerEnvironment, hostName: String, isImage: Bool) throws(ZooKeeperError) {
         let name = ServerEnvironment.idVariable
         switch environment[name] {
@@ -31,7 +32,8 @@ enum ServerIdentity: Equatable {
         }
     }
 
-    /// The id that counts, given the one in the file at `path`.
+    /// Returns the id to use, given the id `stored` in the `myid` file at `path`. Throws if that file contradicts
+    /// `CONCLAVE_MY_ID`.
     func reconciled(with stored: ServerID?, at path: String, warnings: inout [String]) throws(ZooKeeperError)
         -> ServerID
     {
@@ -49,7 +51,8 @@ enum ServerIdentity: Equatable {
         }
     }
 
-    /// The list that a pod starts with. One that is not listed gets a line like those of the others, and joins without a vote.
+    /// Returns the server list with which a pod starts. An unlisted pod adds a line for itself, modelled on the other
+    /// lines, and joins without a vote.
     func completing(_ list: EnsembleConfiguration) throws(ZooKeeperError) -> EnsembleConfiguration {
         guard case .ordinal(let id, let stem) = self else { return list }
         func label(_ id: ServerID) -> String { "\(stem)\(id.rawValue &- 1)" }
@@ -59,7 +62,8 @@ enum ServerIdentity: Equatable {
             throw Self.bad("\(label(id)) is server \(id), its ordinal plus one, but is listed as server.\(other.id)")
         }
         guard list.member(id) == nil else { return list }
-        // With an empty volume that voter would begin a second ensemble, beside those that have joined it.
+        // Do not join a single voter. If it lost its volume, it would start a second ensemble beside the servers that
+        // joined it.
         guard list.voters.count > 1 else { throw Self.unlisted(id) }
         guard
             let model = list.members.last(where: { member in member.addresses.allSatisfy { names($0.host, member.id) } }
@@ -72,7 +76,8 @@ enum ServerIdentity: Equatable {
         return try list.joined(by: member)
     }
 
-    /// Replicas that each ran standalone would give out the same locks.
+    /// Throws if a pod other than the first is configured as standalone. Several standalone replicas would grant the
+    /// same locks.
     func checkMayStandAlone() throws(ZooKeeperError) {
         if case .ordinal(let id, _) = self, id.rawValue != 1 { throw Self.unlisted(id) }
     }
@@ -89,10 +94,11 @@ enum ServerIdentity: Equatable {
 }
 
 extension EnsembleConfiguration {
-    /// The list of a server that joins: the present members and itself. It has no version, so nobody else adopts it.
+    /// Returns the list for a joining server: the current members and `member`. The list has no version, so no other
+    /// server adopts it.
     func joined(by member: EnsembleMember) throws(ZooKeeperError) -> EnsembleConfiguration {
         var member = member
-        // A voter would need a group.
+        // With hierarchical quorums every voter needs a group, so join as an observer.
         if isHierarchical { member.role = .observer }
         do {
             return try EnsembleConfiguration(members: members + [member], groups: groups, weights: weights)

@@ -1,13 +1,13 @@
 import ConclaveCore
 import ConclaveIdentity
 
-/// Who may do what: evaluation of access control lists, their validation, and the schemes without a conversation.
+/// Evaluates and validates ACLs, and authenticates the schemes that need only one packet (`digest` and `ip`).
 ///
 /// Source: ClientProtocol.md, section 10.
 package enum AccessControl {
-    /// Whether a connection with the given identities may do something to a node with the given list.
+    /// Returns whether `acl` grants `permission` to a connection with the given identities.
     ///
-    /// An empty list allows everything, and so does the identity `super`. (With `skipACL` nobody asks.)
+    /// An empty ACL allows everything, and the super user is always allowed. With `skipACL`, callers skip this check.
     package static func isAllowed(_ permission: Permissions, by acl: [ACL], identities: [Identity]) -> Bool {
         if acl.isEmpty { return true }
         for entry in acl where !entry.permissions.isDisjoint(with: permission) {
@@ -19,17 +19,16 @@ package enum AccessControl {
         return identities.contains { $0.scheme == Scheme.superUser.rawValue }
     }
 
-    /// The list as it is stored: duplicates gone, `auth` replaced by the connection's own identities, subjects written
-    /// as those of certificates are.
+    /// Returns an ACL in its stored form: duplicates are removed, `auth` is replaced by the connection's identities,
+    /// and `x509` subjects get their canonical spelling.
     ///
-    /// - Parameter schemes: those that may stand in a list besides `world` and `auth`.
-    /// - Returns: `nil` for a list that is empty or not valid, or that says `auth` on a connection that has not
-    ///   authenticated.
+    /// - Parameter schemes: the schemes that are allowed in addition to `world` and `auth`.
+    /// - Returns: `nil` if the ACL is empty or invalid, or uses `auth` on an unauthenticated connection.
     package static func normalise(
         _ acl: [ACL], identities: [Identity], schemes: [Scheme] = Scheme.standard
     ) -> [ACL]? {
         guard !acl.isEmpty else { return nil }
-        // By far the most frequent one.
+        // Take a fast path for the open ACL, which is by far the most common.
         if acl == .open { return acl }
         var unique: [ACL] = []
         var seen: Set<ACL> = []
@@ -57,7 +56,7 @@ package enum AccessControl {
         return result
     }
 
-    /// The list as somebody without ADMIN may see it: `digest` ids without their hash.
+    /// Returns the ACL as a client without the ADMIN permission sees it, with the hashes of `digest` ids hidden.
     package static func masked(_ acl: [ACL]) -> [ACL] {
         acl.map { entry in
             guard entry.identity.scheme == Scheme.digest.rawValue,
@@ -69,7 +68,7 @@ package enum AccessControl {
         }
     }
 
-    /// The name of an identity that its owner may see: for `digest` the user alone.
+    /// Returns the name of an identity as its owner may see it. For `digest` this is the user name without the hash.
     package static func publicName(of identity: Identity) -> String {
         guard identity.scheme == Scheme.digest.rawValue,
             let colon = identity.id.utf8.firstIndex(of: UInt8(ascii: ":"))
@@ -77,13 +76,13 @@ package enum AccessControl {
         return String(identity.id[..<colon])
     }
 
-    /// What an auth packet proves.
+    /// Returns the identities that an auth packet establishes.
     ///
     /// - Parameters:
-    ///   - algorithm: how the digest scheme makes ids.
-    ///   - superDigest: the id of the super user of the digest scheme, or `nil` if there is none.
-    ///   - peerAddress: the client's address as text, which is its identity under `ip` whatever it says.
-    /// - Returns: `nil` if the scheme is not known here or proves nothing by a packet.
+    ///   - algorithm: the hash function of the `digest` scheme.
+    ///   - superDigest: the super user's `digest` id, or `nil` if there is none.
+    ///   - peerAddress: the client's address, which is its `ip` identity regardless of the credential.
+    /// - Returns: `nil` if the scheme is unknown or does not use auth packets.
     package static func authenticate(
         scheme: String, credential: [UInt8], algorithm: DigestAlgorithm = .sha1, superDigest: String?,
         peerAddress: String
@@ -100,7 +99,7 @@ package enum AccessControl {
     }
 }
 
-/// A scheme of authentication, with the rules for its ids. An open set.
+/// An authentication scheme and the rules for its ids. Any name can be represented, including unknown ones.
 package struct Scheme: RawRepresentable, Hashable, Sendable {
     package let rawValue: String
     package init(rawValue: String) { self.rawValue = rawValue }
@@ -111,18 +110,19 @@ package struct Scheme: RawRepresentable, Hashable, Sendable {
     package static let ip = Scheme(rawValue: "ip")
     package static let x509 = Scheme(rawValue: "x509")
     package static let sasl = Scheme(rawValue: "sasl")
-    /// Written `super`; may do everything, cannot stand in a list.
+    /// The scheme of the super user, who may do everything. It cannot appear in an ACL.
     package static let superUser = Scheme(rawValue: "super")
 
-    /// Those that every server has.
+    /// The schemes that are enabled by default.
     package static let standard: [Scheme] = [.digest, .ip]
 
-    /// Whether an identity of this scheme is something that its bearer has proven, so that `auth` may stand for it.
+    /// Returns whether this scheme is enabled and requires credentials, so that an `auth` ACL entry may expand to its
+    /// identities.
     func provesIdentity(among schemes: [Scheme]) -> Bool {
         (self == .digest || self == .sasl || self == .x509) && schemes.contains(self)
     }
 
-    /// Whether an id may stand in a list.
+    /// Returns whether `id` is valid in an ACL entry of this scheme.
     func isValid(_ id: String) -> Bool {
         switch self {
         case .world: id == Identity.anyone.id
@@ -133,18 +133,20 @@ package struct Scheme: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// Whether a connection's id is one that an entry of the same scheme speaks of.
+    /// Returns whether a connection's `id` matches the id in an ACL entry of this scheme.
     func matches(_ id: String, _ entry: String) -> Bool {
         switch self {
         case .digest: id == entry
         case .ip: AddressMask(entry)?.matches(id) ?? false
         case .sasl where id == "super": true
-        // Names that differ in their bytes belong to different people.
+        // Compare bytes, because Swift treats canonically equivalent strings as equal although they name different
+        // users.
         default: id.utf8.elementsEqual(entry.utf8)
         }
     }
 
-    /// Two parts around a colon, as Java's `split` counts them: empty parts at the end are none.
+    /// Returns whether `id` has exactly two colon-separated parts. As in Java's `split`, trailing empty parts are
+    /// ignored.
     private static func hasTwoParts(_ id: String) -> Bool {
         var parts = id.utf8.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         while let last = parts.last, last.isEmpty { parts.removeLast() }

@@ -1,13 +1,13 @@
-/// An id of the `ip` scheme: an address, with `/` and the number of leading bits that count.
+/// An id of the `ip` scheme: an address with an optional CIDR prefix length.
 ///
-/// IPv4 in its usual form, IPv6 since 3.9.4: groups of up to four hexadecimal digits and one `::`. An address of one family is
-/// never among those of the other.
+/// IPv4 uses dotted decimal. IPv6, which Apache ZooKeeper supports since 3.9.4, uses groups of up to four hexadecimal
+/// digits and at most one `::`. An address never matches a mask of the other family.
 struct AddressMask: Equatable, Sendable {
     private let address: UInt128
     private let mask: UInt128
     private let isIPv6: Bool
 
-    /// `nil` for text that is no such id.
+    /// Parses an id, or returns `nil` if it is malformed.
     init?(_ text: String) {
         let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         guard let first = parts.first, let (address, width) = Self.parse(first) else { return nil }
@@ -17,12 +17,12 @@ struct AddressMask: Equatable, Sendable {
             bits = number
         }
         isIPv6 = width == 128
-        // All ones but for the last bits; a shift by the whole width leaves none.
+        // Clear the host bits. For a prefix length of 0 the shift clears all address bits, so every address matches.
         mask = UInt128.max << UInt128(width - bits)
         self.address = address & mask
     }
 
-    /// Whether the address of a client is among those meant.
+    /// Returns whether a client's address is in this range.
     func matches(_ client: String) -> Bool {
         guard let (other, width) = Self.parse(client[...]), (width == 128) == isIPv6 else { return false }
         return other & mask == address
@@ -45,7 +45,7 @@ struct AddressMask: Equatable, Sendable {
         guard halves.count <= 2 else { return nil }
         var (address, count): (UInt128, Int) = (0, 0)
         for (index, half) in halves.enumerated() {
-            // Nothing in front of `::` or behind it are no groups; elsewhere there must be some.
+            // Either side of `::` may be empty. An empty group anywhere else is rejected below.
             let groups =
                 half.isEmpty && halves.count == 2 ? [] : half.split(separator: ":", omittingEmptySubsequences: false)
             if index == 1 {

@@ -1,4 +1,5 @@
-/// Memory for the names and data of nodes: blocks of 64 sizes cut from pages, and separate arrays for what is larger.
+/// A slab allocator for the names and data of nodes. It cuts blocks of 64 size classes from pages, and stores larger
+/// values in separate arrays.
 ///
 /// A reference names a block by page and offset:
 /// ```
@@ -6,11 +7,11 @@
 /// bits 30-12  page                            30-0: its number
 /// bits 11-0   offset in units of 8 bytes
 /// ```
-/// Sizes grow by 8 bytes up to 256 and by an eighth of the next power of two up to 4096. A page holds blocks of one
-/// size; a page without a block in use is given back, so a tree that changes its habits does not keep both. Copies
-/// share pages until one of them writes.
+/// Block sizes grow in steps of 8 bytes up to 256, and then in eight steps for each doubling up to 4096. A page holds
+/// blocks of one size. Empty pages are freed, so memory is reclaimed when a workload moves to other sizes. Copies of
+/// the store share pages until one of them writes.
 struct BlockStore: Sendable {
-    /// No block; what stands for no bytes at all.
+    /// The reference for an empty value, which needs no block.
     static let none = UInt32.max
     static let largestBlockBytes = 4096
 
@@ -21,12 +22,13 @@ struct BlockStore: Sendable {
 
     private struct Page: Sendable {
         var bytes: [UInt8] = []
-        /// The size of its blocks; 0 while it has none.
+        /// The size of the page's blocks, or 0 if the page is unused.
         var blockBytes: UInt16 = 0
         var blocksInUse: UInt16 = 0
-        /// The first freed block, as an offset in units of 8 bytes; the next one is named in its first two bytes.
+        /// The head of the free list, as an offset in units of 8 bytes. Each free block holds the next offset in its
+        /// first two bytes.
         var freeHead = BlockStore.endOfList
-        /// Where the never used blocks begin.
+        /// The byte offset of the first block that has never been used.
         var freshStart: UInt16 = 0
         var isListed = false
 
@@ -47,7 +49,7 @@ struct BlockStore: Sendable {
         (pages.count - emptyPages.count) * Self.pageBytes + arrays.reduce(0) { $0 + $1.capacity }
     }
 
-    /// Stores a name with data behind it.
+    /// Stores a node's name followed by its data, and returns the reference to the block.
     mutating func store(name: Span<UInt8>, data: Span<UInt8>) -> UInt32 {
         let count = name.count + data.count
         guard count > 0 else { return Self.none }
@@ -61,8 +63,8 @@ struct BlockStore: Sendable {
         return reference
     }
 
-    /// Replaces the data behind a name, in place if it fits the same block.
-    /// - Returns: where the bytes are now.
+    /// Replaces the data that follows the name, in place if the size class stays the same.
+    /// - Returns: the reference to the block, which may have changed.
     mutating func replaceData(in reference: UInt32, nameCount: Int, oldCount: Int, with data: Span<UInt8>) -> UInt32 {
         let old = nameCount + oldCount
         let new = nameCount + data.count
@@ -101,7 +103,8 @@ struct BlockStore: Sendable {
         list(number)
     }
 
-    /// A part of a block, without copying; to be let go before anything is written.
+    /// Returns part of a block without copying. Release the slice before the next write, which would otherwise copy the
+    /// page.
     @inline(__always)
     func bytes(of reference: UInt32, _ range: Range<Int>) -> ArraySlice<UInt8> {
         guard reference & Self.largeBit == 0 else {
@@ -111,7 +114,7 @@ struct BlockStore: Sendable {
         return pages[Int(reference >> 12)].bytes[(start + range.lowerBound)..<(start + range.upperBound)]
     }
 
-    /// Whether a block begins with `count` bytes of a path from `start`.
+    /// Returns whether a block's first `count` bytes equal the bytes of `path` from `start`.
     @inline(__always)
     func begins(_ reference: UInt32, with path: Span<UInt8>, at start: Int, count: Int) -> Bool {
         guard reference & Self.largeBit == 0 else {
@@ -173,7 +176,7 @@ struct BlockStore: Sendable {
         pagesWithRoom[Self.sizeClass(of: Int(pages[number].blockBytes))].append(UInt32(number))
     }
 
-    // MARK: Arrays of their own
+    // MARK: Large values
 
     private mutating func storeApart(name: Span<UInt8>, data: Span<UInt8>) -> UInt32 {
         var bytes = [UInt8](repeating: 0, count: name.count + data.count)
@@ -189,11 +192,13 @@ struct BlockStore: Sendable {
 
     // MARK: Sizes
 
-    /// The number of the smallest size that holds 1...4096 bytes: 32 steps of 8, then four times 8 steps.
+    /// Returns the smallest size class that holds `count` bytes (1...4096). There are 32 classes up to 256 bytes, and 8
+    /// for each of the four doublings above that.
     @inline(__always)
     static func sizeClass(of count: Int) -> Int {
         if count <= 256 { return (max(count, 1) + 7) >> 3 - 1 }
-        // 9 bits hold 257...512: the steps are 32 bytes there and double with every further bit.
+        // `bits` is 9 for the sizes 257...512, whose classes are 32 bytes apart. The spacing doubles with each further
+        // bit.
         let bits = Int.bitWidth - (count - 1).leadingZeroBitCount
         let lower = 1 << (bits - 1)
         return 32 + (bits - 9) * 8 + (count - 1 - lower) >> (bits - 4)

@@ -1,4 +1,4 @@
-/// Copies and comparisons of runs of bytes, checked once for the whole run.
+/// Copies and compares byte ranges with one bounds check for each range instead of one for each byte.
 enum ByteRuns {
     /// Whether `count` bytes of two runs are equal.
     @inline(__always)
@@ -25,7 +25,7 @@ enum ByteRuns {
         return true
     }
 
-    /// Writes a run over the bytes from `start`; all of them must exist.
+    /// Overwrites `target` with `source`, starting at `start`. The target must already be long enough.
     @inline(__always)
     static func copy(_ source: Span<UInt8>, into target: inout [UInt8], at start: Int) {
         precondition(start >= 0 && target.count - start >= source.count, "a run leaves its block")

@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// The hash under which paths are looked up, keyed by a secret so that clients cannot aim at one bucket.
+/// The hash function for path lookups. It is keyed with a secret, so that clients cannot cause collisions on purpose.
 ///
-/// Sixteen bytes a step, by folding 128-bit products. Not for anything that leaves the process.
-/// Source: the construction of wyhash (Wang Yi, 2019), written anew.
+/// It consumes 16 bytes in each step by folding 128-bit products. Hash values must not be stored or sent.
+/// Source: an independent implementation of the construction of wyhash (Wang Yi, 2019).
 struct PathHash: Sendable {
     private let start: UInt64
     private let first: UInt64
@@ -42,7 +42,7 @@ struct PathHash: Sendable {
         return fold(fold(low ^ first, high ^ state), UInt64(truncatingIfNeeded: count) ^ second)
     }
 
-    /// Eight bytes; callers have checked that they are there.
+    /// Loads eight little-endian bytes. The caller has checked that they are in bounds.
     @inline(__always)
     private func load(_ path: Span<UInt8>, _ index: Int) -> UInt64 {
         // SAFETY: This load checks its bounds, and any eight bytes are a number.

@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// The distinct access control lists of a tree, counted by the nodes that bear them.
+/// Stores each distinct ACL of a tree once, with a count of the nodes that use it.
 ///
-/// Slot 0 is the list that is open to the world: its key is -1 and snapshots leave it out. Other keys count up from 1
-/// and go on behind the largest one loaded.
+/// Snapshots refer to an ACL by its key. Slot 0 holds the open ACL, which has the key -1 and is not written to
+/// snapshots. Other keys count up from 1, or from the largest key that was loaded.
 struct ACLTable: Sendable {
     static let open: UInt32 = 0
     static let openKey: Int64 = -1
-    /// What a key without a list stands for until a create or setACL is replayed: nobody but the super user may do
-    /// anything.
+    /// The ACL of a node whose key is missing from the snapshot. It admits only the super user, until a create or
+    /// setACL replaces it.
     static let locked = [ACL([], for: .anyone)]
 
     private struct Slot: Sendable {
@@ -22,18 +22,18 @@ struct ACLTable: Sendable {
     private var slotOfKey: [Int64: UInt32] = [:]
     private var freeSlots: [UInt32] = []
     private var lastKey: Int64 = 0
-    /// The slot given out last: most creates repeat the list of the one before.
+    /// Caches the slot that was returned last, because most creates use the same ACL as the previous create.
     private var recent = ACLTable.open
 
     func key(_ slot: UInt32) -> Int64 { slots[Int(slot)].key }
     func acl(_ slot: UInt32) -> [ACL] { slots[Int(slot)].acl }
 
-    /// Every list in use but the open one, sorted by key.
+    /// All ACLs in use except the open ACL, sorted by key.
     var entries: [(key: Int64, acl: [ACL])] {
         slots.dropFirst().filter { $0.nodes > 0 }.map { ($0.key, $0.acl) }.sorted { $0.key < $1.key }
     }
 
-    /// Counts one more node and returns the slot of its list.
+    /// Adds a reference to `acl`, inserting it if necessary, and returns its slot.
     mutating func retain(_ acl: [ACL]) -> UInt32 {
         if slots[Int(recent)].acl == acl, recent == Self.open || slots[Int(recent)].nodes > 0 {
             return retainSlot(recent)
@@ -88,11 +88,11 @@ struct ACLTable: Sendable {
 
     // MARK: Loading
 
-    /// Takes an entry of a snapshot's table; a key that comes twice keeps its first list.
+    /// Adds an entry from a snapshot's ACL table. Returns `false` and ignores the entry if its key is already taken.
     mutating func load(key: Int64, _ acl: [ACL]) -> Bool {
         guard key != Self.openKey, slotOfKey[key] == nil else { return false }
         lastKey = max(lastKey, key)
-        // The reference gives the open list a key of its own; here it has none.
+        // Apache's server can also store the open ACL under an ordinary key. Map that key to slot 0.
         if acl == .open {
             slotOfKey[key] = Self.open
             return true
@@ -102,7 +102,7 @@ struct ACLTable: Sendable {
         return true
     }
 
-    /// Counts one more node that bears a key.
+    /// Adds a reference to the ACL with the given key. An unknown key gets the `locked` ACL.
     /// - Returns: the slot, and whether the key was in the table.
     mutating func retain(key: Int64) -> (slot: UInt32, isKnown: Bool) {
         guard key != Self.openKey else { return (Self.open, true) }
@@ -112,7 +112,7 @@ struct ACLTable: Sendable {
         return (retainSlot(slot), false)
     }
 
-    /// Forgets what no node bears.
+    /// Removes the ACLs that no node uses.
     mutating func dropUnused() {
         for index in slots.indices.dropFirst() where slots[index].nodes == 0 && slots[index].key != 0 {
             drop(UInt32(index))

@@ -1,14 +1,15 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The one way in which a tree changes.
+/// Applies transactions to the tree.
 ///
-/// Total: whatever a transaction says, applying it neither throws nor traps. Transactions have been validated when they
-/// were made; what does not fit is the past of a fuzzy snapshot, where the rules below lead to the same tree in the
-/// end, or damage, where the same nothing happens on every replica.
+/// Applying never throws or traps, because the leader has already validated each transaction. A transaction can still
+/// conflict with the tree in two cases. A fuzzy snapshot, written while the tree was changing, may already contain
+/// later changes; the rules below then converge on the correct tree. Or the data is corrupt, and every replica skips
+/// the same change.
 /// Source: TransactionsAndFiles.md, section 1.1; ZOOKEEPER-1046, -3125, -3127, -4846.
 extension DataTree {
-    /// Applies a transaction straight from its bytes, and appends what others must hear to `effects`.
+    /// Applies a transaction directly from its encoded bytes, and records its watch and session events in `effects`.
     package mutating func apply(_ proposal: Proposal, effects: inout TreeEffects) {
         guard !proposal.changesSession, !proposal.isFailedMulti else {
             return apply(proposal.transaction, effects: &effects)
@@ -18,12 +19,12 @@ extension DataTree {
         finish(header.zxid, expecting: digest, &effects)
     }
 
-    /// The same for one that is decoded.
+    /// Applies a decoded transaction, and records its watch and session events in `effects`.
     package mutating func apply(_ transaction: Transaction, effects: inout TreeEffects) {
         let header = transaction.header
         switch transaction.change {
         case .multi(let parts):
-            // All or nothing: one part that failed at the leader stands for all.
+            // A multi is atomic, so if any part failed at the leader, no part is applied.
             guard !parts.contains(where: \.isError) else { break }
             for part in parts { part.withRecord { apply($0, at: $1, $2, $3, header, &effects) } }
         case .createSession(let timeout):
@@ -36,7 +37,7 @@ extension DataTree {
         finish(header.zxid, expecting: transaction.digest, &effects)
     }
 
-    /// - Parameter bytes: what the record's data is a range of.
+    /// - Parameter bytes: the buffer that the range `record.data` refers to.
     private mutating func apply(
         _ record: ChangeRecord, at path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]?, _ header: TransactionHeader,
         _ effects: inout TreeEffects
@@ -54,16 +55,17 @@ extension DataTree {
         guard effects.recordsPartStats else { return }
         guard let changed else { return effects.partStats.append(nil) }
         var after = stat(of: NodeIndex(rawValue: changed))
-        // A quota's usage node has been filled in by now. The reference answers with the length of what the client wrote.
+        // Report the length that the client wrote, as Apache's server does. It differs for a quota usage node, which
+        // has already been rewritten.
         if record.operation != .setACL { after.dataLength = Int32(clamping: data.count) }
         effects.partStats.append(after)
     }
 
-    /// A leader has begun an epoch: its number counts as seen, although no transaction bears it.
+    /// Advances `lastProcessed` to the start of a new epoch, although no transaction has that zxid.
     package mutating func beginEpoch(at zxid: Zxid) { lastProcessed = max(lastProcessed, zxid) }
 
-    /// Puts the ensemble's configuration into its node, as every server does for itself when it begins to serve; no
-    /// transaction, and no part of the digest.
+    /// Writes the ensemble's configuration to `/zookeeper/config`. Each server does this locally when it starts
+    /// serving, so the change is not a transaction and does not affect the digest.
     package mutating func installConfiguration(_ text: [UInt8], version: Zxid, timeMilliseconds: Int64) {
         let path: NodePath = "/zookeeper/config"
         guard let node = find(path), data(of: node) != text else { return }
@@ -73,8 +75,8 @@ extension DataTree {
         apply(record, at: path.utf8.span, text.span, nil, header, &unheard)
     }
 
-    /// The tree may hold parts of later transactions, up to this one: digests tell nothing before. The greatest zxid
-    /// stands for "until more is known".
+    /// Suspends digest checks through `zxid`, because the tree may already contain parts of transactions up to that
+    /// one. Pass the maximum zxid if the bound is not known yet.
     package mutating func ignoreDigests(through zxid: Zxid) {
         fuzzyUntil = zxid > lastProcessed ? (zxid, nil) : nil
     }
@@ -89,10 +91,11 @@ extension DataTree {
         let isParentCounted = Self.isCounted(path.extracting(0..<(Self.nameStart(of: path) - 1)))
         let pathHash = UInt32(truncatingIfNeeded: hash(path))
         if let existing = lookUp(path, pathHash) {
-            // The future of a fuzzy snapshot: the parent's counter must not fall behind, lest sequential names repeat.
+            // A fuzzy snapshot already contains this node. Still advance the parent's counter, or sequential names
+            // could repeat.
             raise(parent, create.number, header.zxid, isCounted: isParentCounted)
             replaceACL(of: existing, with: acl)
-            // Its elder siblings have come by now.
+            // All older siblings have been replayed by now, so moving the node to the end restores creation order.
             moveToEnd(existing)
             return existing
         }
@@ -107,8 +110,8 @@ extension DataTree {
         return slot
     }
 
-    /// The node that a new node at a path goes under. Nothing but `/a/b` has one: with an empty name or an empty
-    /// component two paths could mean one node.
+    /// Returns the slot of the parent of `path`. Returns `nil` if the parent is missing or the path has an empty
+    /// component, which would let two paths name one node.
     private mutating func parentSlot(of path: Span<UInt8>) -> UInt32? {
         let nameStart = Self.nameStart(of: path)
         guard nameStart > 0, nameStart < path.count else { return nil }
@@ -118,7 +121,7 @@ extension DataTree {
         return slot
     }
 
-    /// What a node begins with.
+    /// Returns the initial stat of a node.
     package static func stat(createdBy create: ChangeRecord, _ header: TransactionHeader) -> StoredStat {
         insertedStat(header.zxid, header.timeMilliseconds, owner: owner(of: create, header.session))
     }
@@ -132,7 +135,7 @@ extension DataTree {
         }
     }
 
-    /// Sets the parent's child counter and pzxid as a create says, but never back.
+    /// Updates the parent's child counter and pzxid for a create, unless the counter is already that high.
     private mutating func raise(_ parent: UInt32, _ childCreates: Int32, _ zxid: Zxid, isCounted: Bool) {
         let current = storedStat(of: NodeIndex(rawValue: parent)).childCreates
         let target = childCreates == -1 ? current &+ 1 : childCreates
@@ -151,7 +154,8 @@ extension DataTree {
     private mutating func applyDelete(_ bytes: Span<UInt8>, _ header: TransactionHeader, _ effects: inout TreeEffects) {
         let zxid = header.zxid
         guard let parent = parentSlot(of: bytes) else { return }
-        // Even if the node is gone already: whoever sets watches again must see that a child went (ZOOKEEPER-3125).
+        // Advance pzxid even if the node is already gone, so that a client that restores its watches sees that a child
+        // was deleted (ZOOKEEPER-3125).
         advanceChildZxid(
             of: parent, zxid, isCounted: Self.isCounted(bytes.extracting(0..<(Self.nameStart(of: bytes) - 1))))
         guard let slot = lookUp(bytes, UInt32(truncatingIfNeeded: hash(bytes))) else { return }
@@ -162,8 +166,8 @@ extension DataTree {
         deleteLeaf(slot, bytes, &effects)
     }
 
-    /// A node that is deleted has no children unless the snapshot was fuzzy; then they come back when their create is
-    /// replayed.
+    /// Deletes everything below `top`. A deleted node has children only if a fuzzy snapshot contained later creates,
+    /// and the replay creates those children again.
     private mutating func deleteDescendants(of top: UInt32, _ zxid: Zxid, _ effects: inout TreeEffects) {
         var slot = top
         while true {
@@ -210,7 +214,7 @@ extension DataTree {
     ) -> UInt32? {
         guard let slot = find(path)?.rawValue else { return nil }
         willChange(slot)
-        // The root's path counts as empty.
+        // The digest uses the empty string as the root's path.
         let bytes = path.extracting(last: slot == Self.root ? 0 : path.count)
         let (old, side) = (nodes[slot], ensureSide(of: slot))
         let difference = data.count - Int(max(0, old.dataBytes))
@@ -246,7 +250,8 @@ extension DataTree {
 
     // MARK: Sessions
 
-    /// Deletes what the leader listed, then whatever else the session still owns here.
+    /// Deletes the ephemeral nodes that the leader listed and any others that the session still owns, and removes the
+    /// session.
     private mutating func closeSession(
         _ header: TransactionHeader, _ paths: [NodePath], _ effects: inout TreeEffects
     ) {
@@ -260,11 +265,12 @@ extension DataTree {
     // MARK: Digest
 
     private mutating func finish(_ zxid: Zxid, expecting digest: TreeDigest?, _ effects: inout TreeEffects) {
-        // Only now: a multi is one step (ZOOKEEPER-3127).
+        // Advance the zxid only after all parts are applied, so that a multi is one step (ZOOKEEPER-3127).
         if zxid > lastProcessed { lastProcessed = zxid }
         guard options.digestEnabled else { return }
         if let fuzzy = fuzzyUntil {
-            // Until the end of the fuzzy stretch the tree is newer than its zxid; there the snapshot's digest must fit.
+            // A fuzzy snapshot leaves the tree ahead of its zxid until `fuzzy.zxid`. At that point it must match the
+            // snapshot's digest.
             guard zxid >= fuzzy.zxid else { return }
             fuzzyUntil = nil
             guard zxid == fuzzy.zxid, let digest = fuzzy.digest else { return }

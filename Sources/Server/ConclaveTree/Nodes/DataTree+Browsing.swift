@@ -1,25 +1,25 @@
 import ConclaveCore
 
-/// Reads for operators. The caller bounds their cost, however large the tree is.
+/// Reads for the console and admin commands. The caller bounds their cost, however large the tree is.
 extension DataTree {
     /// Every node has a slot below this number, and keeps it for life.
     package var slotCount: Int { nodes.count }
 
-    /// `nil` if no node is there.
+    /// Returns the node in a slot, or `nil` if the slot is free or out of range.
     package func node(inSlot slot: Int) -> NodeIndex? {
         guard slot >= 0, slot < nodes.count, nodes[UInt32(slot)].parent != NodeRecord.freeSlot else { return nil }
         return NodeIndex(rawValue: UInt32(slot))
     }
 
-    /// Lies in the tree's own memory: copy what must outlive the next apply.
+    /// Returns the node's name as a slice of the tree's memory. Copy it if it must outlive the next `apply`.
     package func name(of node: NodeIndex) -> ArraySlice<UInt8> { nameSlice(of: node.rawValue) }
 
-    /// The beginning of the data.
+    /// Returns at most the first `limitBytes` bytes of the node's data.
     package func data(of node: NodeIndex, limitBytes: Int) -> [UInt8] {
         Array(dataSlice(of: node.rawValue)?.prefix(limitBytes) ?? [])
     }
 
-    /// `nil` if it is longer.
+    /// Returns the node's path, or `nil` if it is longer than `limitBytes`.
     package func path(of node: NodeIndex, limitBytes: Int) -> NodePath? {
         var (slot, bytes) = (node.rawValue, 0)
         while slot != Self.root {
@@ -30,7 +30,7 @@ extension DataTree {
         return path(of: node)
     }
 
-    /// The oldest first. They begin with `first` if that is one of them.
+    /// Returns up to `limit` children, oldest first, starting at `first` if it is a child of `node`.
     package func children(of node: NodeIndex, from first: NodeIndex? = nil, limit: Int) -> [NodeIndex] {
         var child = firstChild(of: node.rawValue)
         if let first, parent(of: first) == node { child = first.rawValue }
@@ -42,7 +42,7 @@ extension DataTree {
         return found
     }
 
-    /// The youngest first.
+    /// Returns up to `limit` children, newest first.
     package func youngestChildren(of node: NodeIndex, limit: Int) -> [NodeIndex] {
         var child = firstChild(of: node.rawValue)
         return (0..<min(limit, childCount(of: node))).map { _ in
@@ -51,7 +51,7 @@ extension DataTree {
         }
     }
 
-    /// Some of the nodes that a session owns.
+    /// Returns up to `limit` of a session's ephemeral nodes, in no particular order.
     package func ephemerals(of session: SessionID, limit: Int) -> [NodeIndex] {
         owners.members(ofSession: session).prefix(limit).map(NodeIndex.init)
     }

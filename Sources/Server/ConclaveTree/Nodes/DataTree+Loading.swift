@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// What was found wrong with a snapshot while it was loaded; the tree is usable all the same.
+/// A problem that was found while loading a snapshot. The tree is still consistent.
 package enum LoadProblem: Equatable, Sendable {
-    /// A node names a key that the ACL table lacks; nobody but the super user may use it until its list is set again.
+    /// A node refers to a key that is missing from the ACL table. Only the super user can access the node until its ACL
+    /// is set again.
     case unknownACLKey(Int64)
     /// A built-in node was missing and has been made.
     case missingBuiltInNode(NodePath)
-    /// Nodes that could not be placed: no parent, twice, or no valid path.
+    /// The number of nodes that were dropped because they had no parent, were duplicates or had an invalid path.
     case unplacedNodes(Int)
-    /// The digest in the file is not that of the nodes in it.
+    /// The digest stored in the file differs from the digest of the loaded nodes.
     case digestMismatch(expected: Int64, found: Int64)
-    /// Nodes whose owner is a time to live, while extended types are off: they would belong to sessions that do not
-    /// exist and be removed. To be refused.
+    /// The number of TTL nodes found while extended types are disabled. They would be mistaken for ephemeral nodes of
+    /// dead sessions and deleted, so the server must refuse to start.
     case timeToLiveNodesWithoutExtendedTypes(Int)
 }
 
@@ -28,26 +29,26 @@ extension LoadProblem: CustomStringConvertible {
     }
 }
 
-/// What is remembered while a snapshot is loaded.
+/// The temporary state that is needed while a snapshot is loaded.
 struct LoadingState: Sendable {
     var unknownKeys: [Int64] = []
     var unplaced = 0
-    /// The parent of the node before: most nodes follow a sibling.
+    /// Caches the previous node's parent, because most nodes in a snapshot follow a sibling.
     var parentPath: [UInt8] = []
     var parent = DataTree.root
     /// Nodes that are not in the path table yet.
     var unlisted: [(hash: UInt32, slot: UInt32)] = []
-    /// Nodes whose children do not stand in the order in which they were created.
+    /// The parents whose children were not loaded in creation order and must be sorted.
     var disordered: Set<UInt32> = []
-    /// Keeps reads ahead of their use from being dropped as useless.
+    /// Accumulates the results of prefetch reads, so that the compiler does not optimise those reads away.
     var touched: UInt64 = 0
-    /// So many reads of memory are worth waiting for together.
+    /// The number of nodes that are added to the path table in one batch, so that their cache misses overlap.
     static let unlistedLimit = 32
 }
 
 /// Building a tree from a snapshot.
 extension DataTree {
-    /// Empties the tree; only the root is left, until the file brings its own.
+    /// Resets the tree to a bare root, which the snapshot's root will overwrite.
     package mutating func beginLoading() {
         let keptOptions = options
         self = DataTree(emptyWith: keptOptions)
@@ -65,14 +66,14 @@ extension DataTree {
         sessions[session] = timeoutMilliseconds
     }
 
-    /// - Returns: `false` for a key that stands there twice; the first one counts.
+    /// Adds an entry of the snapshot's ACL table. Returns `false` and ignores the entry if its key is a duplicate.
     @discardableResult
     package mutating func loadACL(key: Int64, acl: [ACL]) -> Bool { acls.load(key: key, acl) }
 
-    /// Takes one node; parents must come before their children. The root's path is empty.
+    /// Adds one node. Parents must come before their children, and the root's path is empty.
     ///
-    /// - Returns: `false` if the node cannot be placed: its parent is missing, or its path is none. One that stands there
-    ///   already is dropped later and counted among ``LoadProblem/unplacedNodes(_:)``.
+    /// - Returns: `false` if the parent is missing or the path is invalid. A duplicate node is dropped later and
+    ///   reported in ``LoadProblem/unplacedNodes(_:)``.
     package mutating func loadNode(
         path: Span<UInt8>, data: Span<UInt8>?, aclKey: Int64, stat: StoredStat
     ) -> Bool {
@@ -98,7 +99,7 @@ extension DataTree {
         return true
     }
 
-    /// Puts the nodes loaded last into the path table; one that stands there already goes.
+    /// Inserts the current batch of loaded nodes into the path table, and removes any duplicates.
     private mutating func listLoaded() {
         guard let unlisted = loading?.unlisted, !unlisted.isEmpty else { return }
         loading?.unlisted.removeAll(keepingCapacity: true)
@@ -163,12 +164,12 @@ extension DataTree {
         return slot
     }
 
-    /// Ends loading: forgets unused lists, recomputes quotas, adds missing built-in nodes and checks the digest.
+    /// Finishes loading: drops unused ACLs, recomputes quotas, adds missing built-in nodes and checks the digest.
     ///
     /// - Parameters:
-    ///   - zxid: the last transaction in the snapshot, by the name of its file.
-    ///   - digest: the digest in the file and the zxid that it belongs to. One that belongs to a later zxid makes the
-    ///     snapshot a fuzzy one: comparisons rest until that transaction has been replayed.
+    ///   - zxid: the snapshot's zxid, from its file name.
+    ///   - digest: the digest in the file and the zxid at which it was taken. If that zxid is later, the snapshot is
+    ///     fuzzy, and digests are not compared until the replay reaches it.
     package mutating func finishLoading(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?) -> [LoadProblem] {
         listLoaded()
         (lastProcessed, departures) = (zxid, DepartureTimes(knownAfter: zxid))
@@ -185,7 +186,8 @@ extension DataTree {
         }
         let missing = insertMissingBuiltInNodes()
         problems += missing.map { LoadProblem.missingBuiltInNode($0) }
-        // Files list nodes in another order: Apache's by their hashes, ours by places that are used again.
+        // Restore creation order. Apache's snapshots list children in hash order, and Conclave's in the order of reused
+        // slots.
         for parent in state.disordered.union(missing.isEmpty ? [] : [Self.root]) { sortChildren(of: parent) }
         acls.dropUnused()
         loadQuotas()
@@ -194,7 +196,8 @@ extension DataTree {
         return problems
     }
 
-    /// Owners with the prefix of times to live that are no open session although extended types are off.
+    /// Counts the nodes that appear to be TTL nodes while extended types are disabled: their owner has the TTL prefix
+    /// and is not an open session.
     private func lostTimeToLiveNodes() -> Int {
         guard !options.extendedTypes else { return 0 }
         return ownersWithoutSession().reduce(0) { count, session in

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// From paths to nodes and back.
+/// Finds the node for a path, and the path of a node.
 extension DataTree {
     /// The node at a path; the empty path and `/` are the root. Cost: one pass over the path, one bucket of the table.
     package func find(_ path: Span<UInt8>) -> NodeIndex? {
@@ -14,12 +14,13 @@ extension DataTree {
     /// The node at a path.
     package func find(_ path: NodePath) -> NodeIndex? { find(path.utf8.span) }
 
-    /// The node at a path that is not the root's.
+    /// Returns the slot of the node at `path`, given the path's hash. The root is not in the table.
     func lookUp(_ path: Span<UInt8>, _ hash: UInt32) -> UInt32? {
         table.first(hash) { isPath(path, of: $0) }
     }
 
-    /// Compares a path with the names of a node and of the nodes above it, from the end.
+    /// Returns whether `path` is the node's path, by comparing its components from the end with the names of the node
+    /// and its ancestors.
     private func isPath(_ path: Span<UInt8>, of slot: UInt32) -> Bool {
         var end = path.count
         var slot = slot
@@ -43,7 +44,7 @@ extension DataTree {
         return NodePath(utf8: bytes)
     }
 
-    /// Replaces the content of a buffer by a node's path; the root's is empty.
+    /// Replaces the contents of `buffer` with the node's path. The root's path is written as empty.
     func writePath(of slot: UInt32, into buffer: inout [UInt8]) {
         var count = 0
         var walk = slot

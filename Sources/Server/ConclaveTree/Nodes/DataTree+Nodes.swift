@@ -1,15 +1,15 @@
 import ConclaveCore
 
-/// The steps that changes are made of: linking and unlinking nodes, side records, digests.
+/// The low-level mutations of the tree: linking and unlinking nodes, and maintaining side records and digests.
 ///
-/// They keep every table consistent but know nothing of rules; callers have found the nodes and called
-/// ``willChange(_:)`` before.
+/// They keep the tables consistent but validate nothing. Callers must first call ``willChange(_:)`` for the affected
+/// nodes.
 extension DataTree {
     /// Links a new node; the caller has made sure that the path is free and belongs under `parent`.
     ///
     /// - Parameters:
-    ///   - acl: a slot that has been retained for the node.
-    ///   - stat: what the node starts with; its owner is retained here.
+    ///   - acl: a slot of the ACL table that the caller has already retained for the node.
+    ///   - stat: the node's initial stat. This method retains its owner in the owner table.
     @discardableResult
     mutating func insert(
         _ path: Span<UInt8>, under parent: UInt32, data: [UInt8]?, acl: UInt32, stat: StoredStat
@@ -34,7 +34,7 @@ extension DataTree {
         return slot
     }
 
-    /// Links a new node, but for the path table.
+    /// Links a new node into the tree without adding it to the path table.
     mutating func insertUnlisted(
         _ path: Span<UInt8>, under parent: UInt32, data: Span<UInt8>, dataBytes: Int32, acl: UInt32, stat: StoredStat
     ) -> UInt32 {
@@ -56,7 +56,7 @@ extension DataTree {
         return slot
     }
 
-    /// Unlinks a node without children and gives back everything it took.
+    /// Unlinks a node that has no children, and frees its memory and table entries.
     mutating func remove(_ slot: UInt32, path: Span<UInt8>) {
         removeDigest(slot, isCounted: Self.isCounted(path))
         let record = nodes[slot]
@@ -83,7 +83,7 @@ extension DataTree {
         approximateDataSize -= path.count + Int(max(0, record.dataBytes))
     }
 
-    /// Replaces the data and with it the content's checksum; the caller sees to the digest.
+    /// Replaces a node's data and updates its content checksum. The caller must update the tree's digest.
     mutating func replaceData(of slot: UInt32, path: Span<UInt8>, with data: Span<UInt8>, isNull: Bool = false) {
         var node = nodes[slot]
         let old = Int(max(0, node.dataBytes))
@@ -105,7 +105,7 @@ extension DataTree {
         return slot
     }
 
-    /// Where the name begins in a path that has a slash.
+    /// Returns the index after the last slash of a path.
     @inline(__always)
     static func nameStart(of path: Span<UInt8>) -> Int {
         var index = path.count
@@ -131,7 +131,8 @@ extension DataTree {
         if sides[side].childCount == 0, isExpiring(parent) { addMember(parent) }
     }
 
-    /// Cost: a step for each level. The root's number is that of the tree.
+    /// Adds `change` to the descendant counts of `parent` and its ancestors, one step for each level. The root is
+    /// skipped, because its count follows from `nodeCount`.
     private mutating func countDescendants(_ change: Int32, from parent: UInt32) {
         var slot = parent
         while slot != Self.root {
@@ -141,7 +142,7 @@ extension DataTree {
         }
     }
 
-    /// Puts a node behind its siblings, so that they stand in the order in which they were created.
+    /// Appends a node to its parent's child list, which is kept in creation order.
     private mutating func link(_ slot: UInt32, _ side: UInt32) {
         let first = sides[side].firstChild
         nodes[slot].next = NodeRecord.none
@@ -151,7 +152,8 @@ extension DataTree {
             return
         }
         let last = nodes[first].previous
-        // Only what a snapshot brings can be older than what stands there.
+        // A node can be older than its previous sibling only when it comes from a snapshot. Mark the parent for
+        // sorting.
         if nodes[last].czxid > nodes[slot].czxid { loading?.disordered.insert(nodes[slot].parent) }
         nodes[slot].previous = last
         nodes[last].next = slot
@@ -169,15 +171,14 @@ extension DataTree {
         }
     }
 
-    /// Puts a node behind its siblings that stands somewhere among them.
+    /// Moves a node to the end of its parent's child list.
     mutating func moveToEnd(_ slot: UInt32) {
         let side = ensureSide(of: nodes[slot].parent)
         unlink(slot, side)
         link(slot, side)
     }
 
-    /// Brings children into the order in which they were created. Those of one transaction stay as they stand: their zxids
-    /// are the same.
+    /// Sorts a node's children by creation zxid. Children that one transaction created keep their relative order.
     mutating func sortChildren(of parent: UInt32) {
         var children: [(czxid: Int64, place: UInt32, slot: UInt32)] = []
         var child = firstChild(of: parent)
@@ -197,8 +198,8 @@ extension DataTree {
         sides[ensureSide(of: parent)].firstChild = first.slot
     }
 
-    /// Whether the node is a container or has a time to live: one whose owner keeps it among its members only while it
-    /// has no children.
+    /// Returns whether the node is a container or a TTL node. The owner table lists such a node only while it has no
+    /// children.
     private func isExpiring(_ slot: UInt32) -> Bool {
         switch owners.kind(nodes[slot].owner) {
         case .container, .timeToLive: true
@@ -228,7 +229,7 @@ extension DataTree {
             || stat.aversion != 0 || stat.childCreates != 0
     }
 
-    /// The slot of the node's side record, made if it has none.
+    /// Returns the slot of the node's side record, and creates the record if there is none.
     mutating func ensureSide(of slot: UInt32) -> UInt32 {
         let existing = nodes[slot].side
         guard existing == NodeRecord.none else { return existing }
@@ -252,7 +253,8 @@ extension DataTree {
 
     // MARK: Digest
 
-    /// The digest of a node by the rule of version 2. Cost: the stat only, while digests are on.
+    /// Returns a node's digest, using ZooKeeper's digest version 2. If digests are enabled, only the stat is hashed,
+    /// because the checksum of the path and data is cached.
     package func digest(of node: NodeIndex) -> UInt32 {
         if options.digestEnabled {
             return Self.nodeDigest(content: nodes[node.rawValue].contentChecksum, storedStat(of: node))
@@ -260,7 +262,7 @@ extension DataTree {
         return Self.nodeDigest(path: path(of: node), data: data(of: node), stat: storedStat(of: node))
     }
 
-    /// The digest that a node would have.
+    /// Computes the digest of a node with the given path, data and stat.
     /// Source: TransactionsAndFiles.md, section 6.
     package static func nodeDigest(path: NodePath, data: [UInt8]?, stat: StoredStat) -> UInt32 {
         let bytes = path.utf8.count == 1 && path.utf8[0] == slash ? [] : path.utf8

@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// What requests read. Indexes must come from ``find(_:)-(NodePath)`` and lose their meaning with the next apply.
+/// The reads that serve client requests. A node index must come from ``find(_:)-(NodePath)`` and is valid only until
+/// the next `apply`.
 extension DataTree {
     /// The stat as clients see it.
     @inline(__always)
@@ -38,10 +39,10 @@ extension DataTree {
         dataSlice(of: node.rawValue).map { Array($0) }
     }
 
-    /// 0 for null data.
+    /// Returns the length of the node's data, which is 0 for null data.
     package func dataLength(of node: NodeIndex) -> Int { Int(max(0, nodes[node.rawValue].dataBytes)) }
 
-    /// Writes length and data; -1 for null data.
+    /// Writes the node's data with a length prefix. Null data is written as the length -1.
     package func writeData(of node: NodeIndex, into writer: inout ByteWriter) {
         guard let data = dataSlice(of: node.rawValue) else { return writer.writeInt32(-1) }
         writer.writeBuffer(data)
@@ -58,7 +59,7 @@ extension DataTree {
         blocks.bytes(of: nodes[slot].block, 0..<Int(nodes[slot].nameBytes))
     }
 
-    /// Writes the number of children and their names, the oldest child first. Cost: its output.
+    /// Writes the number of children and their names, oldest first. The cost is proportional to the output.
     package func writeChildNames(of node: NodeIndex, into writer: inout ByteWriter) {
         writer.writeInt32(Int32(truncatingIfNeeded: childCount(of: node)))
         var child = firstChild(of: node.rawValue)
@@ -68,9 +69,11 @@ extension DataTree {
         }
     }
 
-    /// The same for at most so many of the newest children: each that is left out is older than each that is written.
+    /// Writes the count and names of at most `limit` of the newest children. Every omitted child is older than every
+    /// written child.
     ///
-    /// Cost: a step for each child, for those of a snapshot of Apache's are in no order.
+    /// Cost: one step for each child. It checks every zxid, because Apache's snapshots do not list children in creation
+    /// order.
     package func writeChildNames(of node: NodeIndex, newest limit: Int, into writer: inout ByteWriter) {
         var (child, newestLeftOut) = (firstChild(of: node.rawValue), Int64.min)
         for _ in 0..<max(0, childCount(of: node) - limit) {
@@ -98,7 +101,7 @@ extension DataTree {
         return names
     }
 
-    /// `nil` for the root.
+    /// Returns the node's parent, or `nil` for the root.
     package func parent(of node: NodeIndex) -> NodeIndex? {
         node.rawValue == Self.root ? nil : NodeIndex(rawValue: nodes[node.rawValue].parent)
     }
@@ -140,18 +143,18 @@ extension DataTree {
         }
     }
 
-    /// The key of the node's list in the snapshot's table; -1 if it is open to the world.
+    /// Returns the key under which snapshots store the node's ACL, or -1 for the open ACL.
     package func aclKey(of node: NodeIndex) -> Int64 { acls.key(nodes[node.rawValue].acl) }
 
     /// The node's access control list. An empty one allows everything.
     package func acl(of node: NodeIndex) -> [ACL] { acls.acl(nodes[node.rawValue].acl) }
 
-    /// The list, or `nil` if it is open to the world.
+    /// Returns the node's ACL, or `nil` if it is the open ACL, which needs no permission check.
     func closedACL(of slot: UInt32) -> [ACL]? {
         nodes[slot].acl == ACLTable.open ? nil : acls.acl(nodes[slot].acl)
     }
 
-    /// The paths of the nodes that a session owns, sorted. Cost: their number.
+    /// Returns the sorted paths of a session's ephemeral nodes. The cost depends only on that session's nodes.
     package func ephemerals(of session: SessionID) -> [NodePath] {
         owners.members(ofSession: session).map { path(of: NodeIndex(rawValue: $0)) }.sorted()
     }
@@ -159,8 +162,8 @@ extension DataTree {
     /// The sessions that own nodes, sorted.
     package var sessionsWithEphemerals: [SessionID] { owners.sessions }
 
-    /// The sessions that own nodes but are not open, sorted: what is left of sessions that ended while a fuzzy snapshot
-    /// was written. A leader closes them (ZOOKEEPER-1367).
+    /// Returns the sorted ids of sessions that own nodes but are not open. Such nodes remain if a session ended while a
+    /// fuzzy snapshot was written, and the leader closes these sessions again (ZOOKEEPER-1367).
     package func ownersWithoutSession() -> [SessionID] { owners.sessions.filter { sessions[$0] == nil } }
 
     /// Containers and TTL nodes that may be removed now, sorted by path.
@@ -168,8 +171,8 @@ extension DataTree {
     /// Source: ClientProtocol.md, section 11.3. Cost: the number of such nodes without children.
     ///
     /// - Parameters:
-    ///   - neverUsedMilliseconds: the age at which a container that never had a child goes too; 0 for never.
-    ///   - limit: how many paths to return at the most.
+    ///   - neverUsedMilliseconds: the age at which a container that never had a child also expires, or 0 for never.
+    ///   - limit: the maximum number of paths to return.
     package func expiredNodes(now: WallTime, neverUsedMilliseconds: Int64, limit: Int) -> [NodePath] {
         var found: [NodePath] = []
         for ownerSlot in owners.expiring {

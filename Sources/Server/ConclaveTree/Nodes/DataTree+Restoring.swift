@@ -1,8 +1,8 @@
 import ConclaveCore
 
 extension DataTree {
-    /// Makes the tree of a backup a state of its own: it has no sessions, no log follows it, and its zxid is that of its
-    /// newest node at least. Cost: all nodes.
+    /// Makes a tree loaded from a backup usable without its log: drops all sessions, and raises the tree's zxid to at
+    /// least the newest change of any node. Cost: one pass over all nodes.
     package mutating func detachFromHistory() {
         var newest = max(lastProcessed, fuzzyUntil?.zxid ?? .zero)
         forEachNode(from: Self.root) { slot in

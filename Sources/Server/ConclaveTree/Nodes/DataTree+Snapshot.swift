@@ -2,9 +2,10 @@ import ConclaveCore
 
 /// A node as a snapshot holds it.
 package struct SnapshotNode: Equatable, Sendable {
-    /// Empty for the root.
+    /// The node's path, which is empty for the root.
     package let path: [UInt8]
-    /// `nil` for null data. Lies in the tree's own memory: copy what must outlive the call.
+    /// The node's data, or `nil` for null data. It is a slice of the tree's memory, so copy it if it must outlive the
+    /// callback.
     package let data: ArraySlice<UInt8>?
     package let aclKey: Int64
     package let stat: StoredStat
@@ -17,15 +18,15 @@ package struct SnapshotNode: Equatable, Sendable {
     }
 }
 
-/// What stands in front of the nodes of a snapshot and behind them.
+/// Everything in a snapshot except its nodes: the zxid, sessions, ACL table and digest.
 package struct SnapshotPlan: Sendable {
     package let zxid: Zxid
-    /// Sorted by key, the open list left out.
+    /// The ACL table, sorted by key and without the open ACL.
     package let acls: [(key: Int64, acl: [ACL])]
     /// The digest of the tree at ``digestZxid``; `nil` while digests are off.
     package let digest: TreeDigest?
-    /// ``zxid``, unless the tree was loaded from a fuzzy snapshot and has not reached the end of the fuzzy stretch:
-    /// then this snapshot is fuzzy too, up to here.
+    /// The zxid at which the digest is valid. It equals ``zxid``, unless the tree came from a fuzzy snapshot and still
+    /// contains later changes. In that case this snapshot is fuzzy too.
     package let digestZxid: Zxid
     package let nodeCount: Int
     private let sessionTable: [SessionID: Int32]
@@ -42,20 +43,20 @@ package struct SnapshotPlan: Sendable {
         self.nodeCount = nodeCount
     }
 
-    /// The open sessions, sorted. Sorted when asked for, so that the tree's owner need not.
+    /// The open sessions, sorted by id. They are sorted on access, so that beginning a snapshot stays cheap.
     package var sessions: [(id: SessionID, timeoutMilliseconds: Int32)] {
         sessionTable.map { ($0.key, $0.value) }.sorted { $0.0 < $1.0 }
     }
 }
 
-/// How far the snapshot under way has come.
+/// The progress of the snapshot that is being written.
 struct SnapshotProgress: Sendable {
-    /// One bit per slot: written, or not part of this snapshot.
+    /// One bit for each slot, set if the node has been written or is not part of this snapshot.
     private var written: [UInt64]
-    /// Slots that came later are not part of it.
+    /// The number of slots when the snapshot began. Later slots are not part of it.
     let slotCount: UInt32
     var cursor: UInt32 = 0
-    /// Nodes that had to be saved before they changed, with everything above them that had not been written.
+    /// Copies of nodes that were about to change before being written, each preceded by its unwritten ancestors.
     var early: [SnapshotNode] = []
     var earlySent = 0
 
@@ -87,14 +88,15 @@ struct SnapshotProgress: Sendable {
     }
 }
 
-/// Snapshots that are exact at one zxid although the tree goes on changing.
+/// Writes snapshots that are exact at one zxid, although the tree keeps changing.
 ///
-/// Slots are written in their order, a slice at a time; a node that is about to change before its turn is saved first,
-/// with whatever above it has not been written, so that parents always come before children.
+/// Nodes are written in slot order, one slice at a time. A node that is about to change before it has been written is
+/// copied first, together with its unwritten ancestors, so that parents always precede their children.
 extension DataTree {
     package var isSnapshotting: Bool { snapshot.slotCount > 0 }
 
-    /// Fixes the state of this moment for ``nextSnapshotNodes(limitBytes:emit:)``; one that is under way is dropped.
+    /// Begins a snapshot of the current state, which ``nextSnapshotNodes(limitBytes:emit:)`` then emits. Any snapshot
+    /// in progress is abandoned.
     ///
     /// Cost: one bit per node, and a copy of the ACL table.
     package mutating func beginSnapshot() -> SnapshotPlan {
@@ -102,7 +104,7 @@ extension DataTree {
         var digest = options.digestEnabled ? TreeDigest(value: digest) : nil
         var digestZxid = lastProcessed
         if let fuzzyUntil {
-            // Not known: then the file claims none.
+            // Reuse the digest of the fuzzy snapshot. If that is unknown, the new snapshot has no digest.
             digest = fuzzyUntil.digest
             digestZxid = fuzzyUntil.zxid
         }
@@ -111,13 +113,13 @@ extension DataTree {
             nodeCount: nodeCount)
     }
 
-    /// Gives up the snapshot under way.
+    /// Abandons the snapshot in progress.
     package mutating func cancelSnapshot() { snapshot = SnapshotProgress(slotCount: 0) }
 
-    /// Hands out further nodes, parents before children, the root first.
+    /// Emits the next slice of nodes. The root comes first, and parents precede their children.
     ///
-    /// - Parameter limitBytes: about how many bytes to hand out; the slice ends with the node that reaches it.
-    /// - Returns: `false` when all nodes are out.
+    /// - Parameter limitBytes: the slice ends with the node that reaches this size.
+    /// - Returns: `false` when all nodes have been emitted.
     package mutating func nextSnapshotNodes(limitBytes: Int, emit: (SnapshotNode) -> Void) -> Bool {
         var bytes = 0
         while snapshot.earlySent < snapshot.early.count {
@@ -145,7 +147,7 @@ extension DataTree {
         return false
     }
 
-    /// The next slot with a node that has not been written, or `nil` behind the last one.
+    /// Returns the next slot that holds an unwritten node, or `nil` if there is none.
     private mutating func nextSlot() -> UInt32? {
         while true {
             snapshot.skipDone()
@@ -155,7 +157,7 @@ extension DataTree {
         }
     }
 
-    /// A node and the unwritten ones above it, the topmost last. The root is the topmost of the first chain.
+    /// Appends a node and its unwritten ancestors to `chain`, with the topmost ancestor last.
     private func unwrittenChain(to slot: UInt32, _ chain: inout [UInt32]) {
         var walk = slot
         while walk != NodeRecord.none, !snapshot.isDone(walk) {
@@ -164,7 +166,8 @@ extension DataTree {
         }
     }
 
-    /// To be called before a node changes or goes: saves it for the snapshot under way.
+    /// Saves a node's current state if a snapshot in progress still needs it. Call this before changing or deleting the
+    /// node.
     @inline(__always)
     mutating func willChange(_ slot: UInt32) {
         if !snapshot.isDone(slot) { saveForSnapshot(slot) }
@@ -178,7 +181,7 @@ extension DataTree {
             snapshot.markDone(next)
             var path: [UInt8] = []
             writePath(of: next, into: &path)
-            // Copied: a slice of the tree's pages would make the coming change copy the page.
+            // Copy the data, because holding a slice would make the coming write copy the entire page.
             let node = snapshotNode(next, path: path)
             snapshot.early.append(
                 SnapshotNode(path: path, data: node.data.map { Array($0)[...] }, aclKey: node.aclKey, stat: node.stat))
@@ -191,6 +194,6 @@ extension DataTree {
             path: path, data: dataSlice(of: slot), aclKey: aclKey(of: index), stat: storedStat(of: index))
     }
 
-    /// What the node takes in a snapshot file.
+    /// Returns the number of bytes that the node occupies in a snapshot file.
     private static func size(of node: SnapshotNode) -> Int { 76 + node.path.count + (node.data?.count ?? 0) }
 }

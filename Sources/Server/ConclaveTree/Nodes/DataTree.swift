@@ -1,12 +1,12 @@
 import ConclaveCore
 
-/// Switches of a tree that do not change while it lives.
+/// The settings of a tree, which are fixed for its lifetime.
 package struct TreeOptions: Sendable {
     /// Keeps the digest of the whole tree up to date and compares it with what transactions carry.
     package var digestEnabled = true
-    /// Reads owners with the prefix 0xFF00 as times to live instead of sessions.
+    /// Whether an ephemeral owner with the prefix 0xFF00 encodes a TTL instead of a session id.
     package var extendedTypes = false
-    /// The secret that keys the path table; the same for every tree unless it is set.
+    /// The secret key of the path hash. The default is the same for every tree.
     package var hashSeed: UInt64 = 0x2545_F491_4F6C_DD1D
 
     package init() {}
@@ -14,9 +14,9 @@ package struct TreeOptions: Sendable {
 
 /// The znodes, sessions, ephemerals and quotas of one server: the state that transactions change.
 ///
-/// The one way to change it is ``apply(_:effects:)``, which cannot fail. Nodes are numbered slots; paths
-/// are found by a hash of their bytes and proven by walking up the parents, so no path is stored whole. Reads allocate
-/// nothing. A copy is cheap and shares memory until one side is written.
+/// Transactions change the tree through ``apply(_:effects:)``, which cannot fail. Nodes live in numbered slots and
+/// store only their own name. A lookup hashes the path and verifies the match by walking up the parents. Reads do not
+/// allocate. A copy of the tree is cheap and shares memory until either copy is modified.
 package struct DataTree: Sendable {
     static let root: UInt32 = 0
     static let slash = UInt8(ascii: "/")
@@ -26,7 +26,7 @@ package struct DataTree: Sendable {
     package internal(set) var lastProcessed = Zxid.zero
     /// The open sessions with their timeouts in milliseconds.
     package internal(set) var sessions: [SessionID: Int32] = [:]
-    /// How many nodes there are, the root and the built-in ones included. (The reference counts the root twice.)
+    /// The number of nodes, including the root and the built-in nodes. Apache's server counts the root twice.
     package internal(set) var nodeCount = 0
     /// The bytes of all paths and data.
     package internal(set) var approximateDataSize = 0
@@ -34,7 +34,8 @@ package struct DataTree: Sendable {
 
     var nodes = ChunkedArray<NodeRecord>()
     var sides = ChunkedArray<SideRecord>()
-    /// For each side record: how many nodes are below its node. In the record it would take twice the room.
+    /// The descendant count for each side record. It is stored separately, because padding would double its size inside
+    /// the record.
     var descendants = ChunkedArray<Int32>()
     var freeNode = NodeRecord.none
     var freeSide = NodeRecord.none
@@ -44,7 +45,8 @@ package struct DataTree: Sendable {
     var owners = OwnerTable()
     var quotas: QuotaTable
     var digestSum: UInt64 = 0
-    /// Until the tree of a fuzzy snapshot has reached this point its digest says nothing.
+    /// Set after loading a fuzzy snapshot, which contains changes later than its zxid. Digests cannot be compared until
+    /// the replay reaches this zxid.
     var fuzzyUntil: (zxid: Zxid, digest: TreeDigest?)?
     var snapshot = SnapshotProgress(slotCount: 0)
     var loading: LoadingState?
@@ -59,13 +61,13 @@ package struct DataTree: Sendable {
         insertMissingBuiltInNodes()
     }
 
-    /// The digest of the whole tree by the rule of version 2; 0 while digests are off.
+    /// The digest of the entire tree, using ZooKeeper's digest version 2. It is 0 if digests are disabled.
     package var digest: Int64 { Int64(bitPattern: digestSum) }
 
     /// How many nodes belong to sessions.
     package var ephemeralCount: Int { owners.ephemeralCount }
 
-    /// What nodes, names, data and the path table take, without access control lists, sessions and watches.
+    /// The memory used by nodes, names, data and the path table. ACLs, sessions and watches are not included.
     package var allocatedBytes: Int {
         nodes.count * MemoryLayout<NodeRecord>.stride + sides.count
             * (MemoryLayout<SideRecord>.stride + MemoryLayout<Int32>.stride)

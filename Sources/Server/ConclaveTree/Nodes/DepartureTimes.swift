@@ -1,11 +1,12 @@
 import ConclaveCore
 
-/// When the predecessor of an ephemeral sequential node was deleted. For the holder of a lock that is the time of its grant,
-/// which no stat tells.
+/// Records when the predecessor of each ephemeral sequential node was deleted. For a lock holder, that is when the lock
+/// was granted, which its stat does not show.
 ///
-/// For display only: it is in no snapshot and no digest. It has at most one entry for each ephemeral node.
+/// The times are only for display and are not part of snapshots or digests. There is at most one entry for each
+/// ephemeral node.
 package struct DepartureTimes: Sendable {
-    /// Other nodes that may lie between two contenders, such as the marker of a lock delay.
+    /// The maximum number of unrelated nodes, such as a lock-delay marker, that are skipped between two contenders.
     private static let gapLimit = 4
     private static let digitCount = 10
 
@@ -15,7 +16,8 @@ package struct DepartureTimes: Sendable {
 
     init(knownAfter: Zxid = .zero) { self.knownAfter = knownAfter }
 
-    /// Milliseconds since 1970 by the leader's clock; `nil` if no predecessor is known to have gone.
+    /// Returns when the node's predecessor was deleted, in milliseconds since 1970 by the leader's clock, or `nil` if
+    /// no deletion is known.
     package func time(before node: NodeIndex) -> Int64? { times[node.rawValue] }
 
     mutating func deleted(_ slot: UInt32, before successor: UInt32?, at milliseconds: Int64) {
@@ -23,7 +25,8 @@ package struct DepartureTimes: Sendable {
         if let successor { times[successor] = milliseconds }
     }
 
-    /// The sibling with the next higher number. It follows the node, or is the oldest if the node has taken over an old number.
+    /// Returns the sibling with the next higher sequence number. That is normally the next child in creation order, but
+    /// it is the oldest child if this node was created with an earlier node's number.
     static func successor(of slot: UInt32, in tree: borrowing DataTree) -> UInt32? {
         let (oldest, next) = (tree.firstChild(of: tree.nodes[slot].parent), tree.nodes[slot].next)
         guard oldest != slot || next != NodeRecord.none, let own = number(of: slot, in: tree) else { return nil }

@@ -8,37 +8,38 @@ package struct NodeIndex: Hashable, Sendable {
     package init(rawValue: UInt32) { self.rawValue = rawValue }
 }
 
-/// What every node takes: 56 bytes. Name and data lie in the ``BlockStore``.
+/// The 56-byte record that every node has. The node's name and data are in the ``BlockStore``.
 ///
-/// A node that was never changed after its create and never had children needs nothing else: its mzxid and pzxid are
-/// its czxid, its mtime its ctime, its versions 0. Everything that differs is in a ``SideRecord``.
+/// A persistent node that was never modified and never had children needs no other record: its mzxid and pzxid equal
+/// its czxid, its mtime equals its ctime, and its versions are 0. Other nodes also have a ``SideRecord``.
 struct NodeRecord: Sendable {
     static let none = UInt32.max
-    /// In ``parent`` of a slot without a node; ``next`` names the next such slot.
+    /// The value of ``parent`` that marks a free slot. ``next`` then links to the next free slot.
     static let freeSlot = UInt32.max - 1
 
     var czxid: Int64
     var ctime: Int64
-    // What finding a path reads stands together.
+    // The three fields that a path lookup reads are adjacent, for cache locality.
     var parent: UInt32
     var block: UInt32
     var nameBytes: UInt32
-    /// -1 for null data.
+    /// The length of the data, or -1 for null data.
     var dataBytes: Int32
     /// A slot of the ``ACLTable``.
     var acl: UInt32
     var side = NodeRecord.none
     /// A slot of the ``OwnerTable``.
     var owner: UInt32
-    /// CRC-32 of path and data, from which the node's digest is finished with its stat; 0 while digests are off.
+    /// The cached CRC-32 of the path and data, or 0 if digests are disabled. Continuing the CRC over the stat gives the
+    /// node's digest.
     var contentChecksum: UInt32 = 0
     /// The sibling that was created next.
     var next = NodeRecord.none
-    /// The sibling that was created before; of the oldest child the youngest.
+    /// The previous sibling in creation order. For the oldest child it wraps around to the newest.
     var previous = NodeRecord.none
 }
 
-/// What changed nodes, parents and nodes with an owner take besides: 48 bytes.
+/// The additional 48-byte record of a node that has been modified, has had children or has an owner.
 struct SideRecord: Sendable {
     var mzxid: Int64
     var mtime: Int64
@@ -47,9 +48,9 @@ struct SideRecord: Sendable {
     var aversion: Int32 = 0
     var childCreates: Int32 = 0
     var childCount: UInt32 = 0
-    /// The oldest child; in a free slot the next free slot.
+    /// The oldest child. In a free record, this links to the next free record.
     var firstChild = NodeRecord.none
-    /// The node's place among the members of its owner.
+    /// The node's index in its owner's member list in the ``OwnerTable``.
     var memberPlace = NodeRecord.none
 
     mutating func set(_ stat: StoredStat) {

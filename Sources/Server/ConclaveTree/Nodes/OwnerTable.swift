@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// The distinct values of the stored owner field, and which nodes bear them.
+/// Stores each distinct value of the nodes' ephemeral owner field once, with a list of member nodes.
 ///
-/// Members are kept for sessions (every node), and for containers and each time to live (nodes without children: those
-/// that may have to go). Their order follows from the history of the tree alone.
+/// A session's members are all of its ephemeral nodes. For containers and for each TTL, the members are only the
+/// childless nodes, since only they can expire. The order of members is determined by the tree's history alone.
 struct OwnerTable: Sendable {
     /// The slot of nodes without an owner; it keeps no members.
     static let persistent: UInt32 = 0
@@ -39,7 +39,7 @@ struct OwnerTable: Sendable {
         return result.sorted()
     }
 
-    /// Slots of containers and times to live, in the order in which they came into use.
+    /// The slots that are in use by containers and TTL nodes, in slot order.
     var expiring: [UInt32] {
         slots.indices.compactMap { index in
             switch slots[index].kind {
@@ -49,7 +49,7 @@ struct OwnerTable: Sendable {
         }
     }
 
-    /// Counts one more node and returns the slot of its owner.
+    /// Adds a reference to an owner value, inserting it if necessary, and returns its slot.
     mutating func retain(_ stored: Int64, extendedTypes: Bool) -> UInt32 {
         guard stored != 0 else { return Self.persistent }
         let slot = slotOfValue[stored] ?? add(stored, NodeOwner(stored: stored, extendedTypes: extendedTypes))
@@ -71,7 +71,7 @@ struct OwnerTable: Sendable {
         return slot
     }
 
-    /// Counts one node less.
+    /// Removes one node's reference to an owner.
     /// - Parameter keepsSlot: whether the owner will probably own nodes again, as an open session does.
     mutating func release(_ slot: UInt32, keepsSlot: Bool) {
         guard slot != Self.persistent else { return }
@@ -93,14 +93,14 @@ struct OwnerTable: Sendable {
         freeSlots.append(slot)
     }
 
-    /// - Returns: the node's place.
+    /// Appends a node to an owner's member list and returns its index there.
     mutating func addMember(_ node: UInt32, to slot: UInt32) -> UInt32 {
         slots[Int(slot)].members.append(node)
         return UInt32(slots[Int(slot)].members.count - 1)
     }
 
-    /// Takes a member out; the last one moves to its place.
-    /// - Returns: the member that has moved, or `nil` if none had to.
+    /// Removes the member at index `place` by moving the last member there.
+    /// - Returns: the member that was moved, or `nil` if the last member was removed.
     mutating func removeMember(at place: UInt32, from slot: UInt32) -> UInt32? {
         let last = slots[Int(slot)].members.removeLast()
         guard Int(place) < slots[Int(slot)].members.count else { return nil }

@@ -1,8 +1,7 @@
-/// The table by which paths are found: hashes of paths with the nodes that bear them, in buckets of seven.
+/// A hash table from path hashes to node slots, with seven entries in each bucket.
 ///
-/// Linear hashing: the table grows by one bucket at a time, so that growing never stalls. An entry holds the hash
-/// itself, so that neither growing nor a miss has to look at nodes; whoever looks up compares the paths of the nodes
-/// offered.
+/// It uses linear hashing and grows by one bucket at a time, so growth never causes a pause. Each entry stores its
+/// hash, so neither growth nor a miss has to read a node. The caller compares the paths of the candidate nodes.
 /// ```
 /// bucket: 8 words of 64 bits
 ///   0...6   hash in the upper half, node in the lower; all ones: empty, and so are those behind it
@@ -13,7 +12,8 @@ struct PathTable: Sendable {
     private static let empty = UInt64.max
     private static let entriesPerBucket: UInt32 = 7
     private static let linkPlace: UInt32 = 7
-    /// Entries per bucket above which the table grows: with five in seven places about one entry in eight overflows.
+    /// The average number of entries per bucket above which the table grows. At five out of seven, about one entry in
+    /// eight is in an overflow bucket.
     private static let load = 5
     private static let firstBuckets = 16
 
@@ -21,10 +21,10 @@ struct PathTable: Sendable {
     private var overflow = ChunkedArray<UInt64>()
     private var freeOverflow: [UInt32] = []
     private var bucketCount: UInt32 = 0
-    /// One less than the power of two that all buckets of the current round are addressed by.
+    /// The hash mask for buckets that have not been split in the current round. Split buckets use one more bit.
     private var mask = UInt32(PathTable.firstBuckets - 1)
     private var entryCount = 0
-    /// The entries of the bucket being split; empty in between.
+    /// Scratch space for the entries of the bucket that is being split. It is empty between splits.
     private var divided: [UInt64] = []
 
     init() {
@@ -33,7 +33,7 @@ struct PathTable: Sendable {
 
     var allocatedBytes: Int { (buckets.count + overflow.count) * MemoryLayout<UInt64>.stride }
 
-    /// The first node under a hash of which the closure says that it is the one.
+    /// Returns the first node with this hash for which `isMatch` returns `true`.
     @inline(__always)
     func first(_ hash: UInt32, where isMatch: (UInt32) -> Bool) -> UInt32? {
         var place = bucket(of: hash) << 3
@@ -61,11 +61,11 @@ struct PathTable: Sendable {
         return nil
     }
 
-    /// Reads something of the bucket that a hash belongs to, so that it is in the cache when it is needed. Several such
-    /// reads wait for memory at the same time, look-ups one after the other.
+    /// Prefetches the bucket of a hash by reading it. The cache misses of consecutive prefetches overlap, whereas those
+    /// of full lookups happen one after another.
     @inline(__always)
     func touch(_ hash: UInt32) -> UInt64 {
-        // A bucket may lie in two lines of the cache.
+        // Read both ends, because a bucket may span two cache lines.
         let place = bucket(of: hash) << 3
         return buckets[place] &+ buckets[place + Self.linkPlace]
     }
@@ -77,7 +77,7 @@ struct PathTable: Sendable {
         if entryCount > Int(bucketCount) * Self.load { split() }
     }
 
-    /// Takes a node away; the last entry of its bucket moves to its place.
+    /// Removes a node's entry, and fills the hole with the last entry of the bucket's chain.
     mutating func remove(_ hash: UInt32, _ node: UInt32) {
         let wanted = UInt64(hash) << 32 | UInt64(node)
         let first = Position(place: bucket(of: hash) << 3, isOverflow: false)
@@ -103,7 +103,7 @@ struct PathTable: Sendable {
         self[last] = Self.empty
         entryCount -= 1
         if last == lastBucket, lastBucket.isOverflow {
-            // Its only entry has moved.
+            // The last overflow bucket is now empty, so unlink and free it.
             self[Position(place: beforeLast.place + Self.linkPlace, isOverflow: beforeLast.isOverflow)] = Self.empty
             freeOverflow.append(lastBucket.place >> 3)
         }
@@ -111,7 +111,7 @@ struct PathTable: Sendable {
 
     // MARK: Places
 
-    /// A word of the table or of the overflow.
+    /// The location of one 64-bit word, in either the main buckets or the overflow buckets.
     private struct Position: Equatable {
         var place: UInt32
         var isOverflow: Bool
@@ -166,7 +166,7 @@ struct PathTable: Sendable {
         return new
     }
 
-    /// Adds a bucket and divides the entries of its elder.
+    /// Adds a bucket, and redistributes the entries of the existing bucket that shares its low hash bits.
     private mutating func split() {
         let elder = Position(place: (bucketCount & mask) << 3, isOverflow: false)
         var walk: Position? = elder

@@ -1,25 +1,26 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The difference between a tree and what it will be once everything in flight has been applied.
+/// An overlay on the tree that holds the effects of transactions that are proposed but not yet applied.
 ///
-/// Validation looks here first, then in the tree. A hash table with open addressing whose paths lie in one array, so that a
-/// record costs no allocation.
+/// Requests are validated against this overlay first and then against the tree. It is a hash table with open
+/// addressing. All paths share one buffer, so a record needs no allocation of its own.
 package struct PendingChanges: Sendable {
-    /// One node as it will be.
+    /// The state that a node will have once all pending transactions are applied.
     package struct Node: Sendable {
         package var stat: StoredStat
         package var childCount = 0
         package fileprivate(set) var dataBytes = 0
         fileprivate var contentChecksum: UInt32 = 0
-        /// An index of the table's ACLs; -1 if it is open to the world. So a node is copied as plain numbers.
+        /// An index into `acls`, or -1 for the open ACL. Storing an index lets a node be copied without reference
+        /// counting.
         fileprivate var acl: Int32 = -1
 
-        /// An open one without data and children.
+        /// Creates a node with the open ACL, no data and no children.
         package init(stat: StoredStat) { self.stat = stat }
     }
 
-    /// Stands for a path until the next ``applied(through:)``.
+    /// A handle to a path's record, which is valid until the next ``applied(through:)``.
     package struct Place: Sendable { fileprivate let index: Int }
 
     private struct Record: Sendable {
@@ -27,7 +28,7 @@ package struct PendingChanges: Sendable {
         var path: Range<Int>
         /// Whether the node is part of the tree's digest.
         let isCounted: Bool
-        /// The record counts until this transaction has been applied.
+        /// The last transaction that changed the record. Once it has been applied, the record is stale.
         var zxid = Zxid(rawValue: .min)
         var node: Node?
         var digest: UInt32 = 0
@@ -40,14 +41,14 @@ package struct PendingChanges: Sendable {
     private var records: [Record] = []
     private var acls: [[ACL]] = []
     private var paths = ByteWriter()
-    /// Indices of records, -1 for none. A power of two, at most half full.
+    /// The hash buckets, which hold record indices or -1. Their number is a power of two, and at most half are in use.
     private var buckets = [Int32](repeating: -1, count: 16)
     private var applied = Zxid(rawValue: .min)
     private var newest = Zxid(rawValue: .min)
-    /// What the records take, about, and at how much those that count no longer are dropped.
+    /// The estimated memory of the records. Stale records are dropped when it exceeds `sweepBytes`.
     private var heldBytes = 0
     private var sweepBytes = Self.leastSweepBytes
-    /// What a multi has replaced, newest last, so that it can be taken back.
+    /// The records that the current multi has overwritten, newest last, for rolling it back.
     private var undo: [(index: Int, record: Record)] = []
     private var digestBeforeMulti: Int64?
 
@@ -58,16 +59,18 @@ package struct PendingChanges: Sendable {
         (digest, hash, keepsDigest) = (tree.digest, tree.hash, tree.options.digestEnabled)
     }
 
-    /// How many records there are, whether they still count or not.
+    /// The number of records, including stale ones.
     package var count: Int { records.count }
 
-    /// Cost: one hash of the path, and a look into the tree if nothing in flight changes the node.
+    /// Returns the handle for a path, and creates its record if necessary. Cost: one hash of the path, plus a tree
+    /// lookup if the node has no pending change.
     package mutating func place(of path: Span<UInt8>, in tree: borrowing DataTree) -> Place {
         let hash = UInt32(truncatingIfNeeded: hash(path))
         return knownPlace(of: path, hash, in: tree) ?? Place(index: insert(path, hash))
     }
 
-    /// The same, but `nil` for a path that neither the tree nor this table has: a refused request leaves nothing here.
+    /// Returns the handle for a path, or `nil` if neither the tree nor this table has it. Requests for missing nodes
+    /// therefore add no records.
     package mutating func knownPlace(of path: Span<UInt8>, in tree: borrowing DataTree) -> Place? {
         knownPlace(of: path, UInt32(truncatingIfNeeded: hash(path)), in: tree)
     }
@@ -75,10 +78,10 @@ package struct PendingChanges: Sendable {
     /// The node as it will be; `nil` if it will not exist.
     package subscript(place: Place) -> Node? { records[place.index].node }
 
-    /// `nil` if it is open to the world.
+    /// Returns the node's ACL, or `nil` for the open ACL.
     package func acl(of node: Node) -> [ACL]? { node.acl < 0 ? nil : acls[Int(node.acl)] }
 
-    /// Gives a node another ACL. It counts once it is recorded.
+    /// Sets the ACL of `node`. The change takes effect when the node is passed to `record`.
     package mutating func setACL(_ acl: [ACL], of node: inout Node) {
         guard acl != .open else { return node.acl = -1 }
         node.acl = Int32(acls.count)
@@ -86,7 +89,7 @@ package struct PendingChanges: Sendable {
         heldBytes += acl.reduce(8) { $0 + 64 + $1.identity.id.utf8.count }
     }
 
-    /// Gives a node other data. It counts once it is recorded.
+    /// Sets the data length and checksum of `node`. The change takes effect when the node is passed to `record`.
     package func setData(_ data: Span<UInt8>, of node: inout Node, at path: Span<UInt8>) {
         node.dataBytes = data.count
         guard keepsDigest else { return }
@@ -94,15 +97,16 @@ package struct PendingChanges: Sendable {
             path: path.extracting(last: path.count == 1 ? 0 : path.count), data: data)
     }
 
-    /// Records what a transaction makes of a node, and moves the digest along.
-    /// - Parameter node: `nil` if it is deleted.
+    /// Records a node's state after the transaction `zxid`, and updates the digest.
+    /// - Parameter node: the new state, or `nil` if the node is deleted.
     package mutating func record(_ node: Node?, at place: Place, by zxid: Zxid) {
         if digestBeforeMulti != nil { undo.append((place.index, records[place.index])) }
         digest &+= Self.replace(&records[place.index], with: node, by: zxid)
         newest = zxid
     }
 
-    /// The tree holds everything up to here. Its records count no longer, and are dropped together when that is worth it.
+    /// Notes that the tree has applied all transactions through `zxid`. Their records become stale, and are dropped in
+    /// bulk when nothing is pending or they use too much memory.
     package mutating func applied(through zxid: Zxid) {
         applied = zxid
         if heldBytes > 0, zxid >= newest || heldBytes > sweepBytes { sweep() }
@@ -128,7 +132,7 @@ package struct PendingChanges: Sendable {
             let bytes = path.utf8.span
             return find(bytes, UInt32(truncatingIfNeeded: hash(bytes))).map { records[$0].zxid <= applied } ?? true
         }
-        // Persistent nodes have the owner 0.
+        // Exclude the session id 0, because it is also the owner value of persistent nodes.
         for record in records
         where session != .none && record.zxid > applied && record.node?.stat.owner == session.rawValue {
             owned.append(NodePath(copying: paths.bytes.span.extracting(record.path)))
@@ -159,7 +163,7 @@ package struct PendingChanges: Sendable {
         return node
     }
 
-    /// - Returns: what that adds to the digest.
+    /// Replaces a record's node, and returns the resulting change of the tree's digest.
     private static func replace(_ record: inout Record, with node: Node?, by zxid: Zxid) -> Int64 {
         (record.node, record.zxid) = (node, zxid)
         guard record.isCounted else { return 0 }
@@ -205,7 +209,8 @@ package struct PendingChanges: Sendable {
         for index in records.indices { list(index) }
     }
 
-    /// Drops the records that count no longer. Cost: all records, of which at least half came since the last time.
+    /// Drops the stale records. This visits all records, but the cost is amortised, because at least half were added
+    /// since the previous sweep.
     private mutating func sweep() {
         if applied >= newest {
             let keepsMemory = heldBytes <= Self.leastSweepBytes

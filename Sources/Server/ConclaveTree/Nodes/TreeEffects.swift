@@ -1,21 +1,21 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What applying transactions has brought about, in order: what watchers and the session tracker must hear.
+/// The ordered effects of applied transactions, which trigger watches and update the session tracker.
 ///
-/// A buffer to be used again and again; ``removeAll()`` keeps its memory.
+/// The buffer is meant to be reused, and ``removeAll()`` keeps its capacity.
 package struct TreeEffects: Sendable {
     package enum Effect: Equatable, Sendable {
-        /// The lists are those after the create; `nil` means open to the world.
+        /// A node was created. The ACLs are as of after the create, and `nil` means the open ACL.
         case created(NodePath, acl: [ACL]?, parentACL: [ACL]?)
-        /// The lists are those before the delete.
+        /// A node was deleted. The ACLs are as of before the delete.
         case deleted(NodePath, acl: [ACL]?, parentACL: [ACL]?)
         case dataChanged(NodePath, acl: [ACL]?)
         case sessionCreated(SessionID, timeoutMilliseconds: Int32)
         case sessionClosed(SessionID)
     }
 
-    /// A transaction after which the tree's digest was not what the leader had foreseen.
+    /// A transaction after which the tree's digest differed from the digest that the leader had computed.
     package struct DigestMismatch: Equatable, Sendable {
         package let zxid: Zxid
         package let expected: Int64
@@ -27,11 +27,11 @@ package struct TreeEffects: Sendable {
     package internal(set) var digestMismatch: DigestMismatch?
     /// For each change, the stat of the node that it made or changed, as it was directly afterwards.
     package internal(set) var partStats: [Stat?] = []
-    /// Whether to collect them: only a reply to a client needs them.
+    /// Whether ``partStats`` is collected. The stats are needed only for a reply to a client.
     package var recordsPartStats = false
-    /// Without it ``effects`` stays empty, as befits a replay.
+    /// Whether ``effects`` is collected. Log replay turns this off.
     package var isRecording: Bool
-    /// The memory of the paths of the first effects.
+    /// Reusable buffers for the paths of the first 16 effects, which avoid allocations.
     private var paths = [ByteWriter](repeating: ByteWriter(), count: 16)
 
     package init(isRecording: Bool = true) { self.isRecording = isRecording }
@@ -44,7 +44,7 @@ package struct TreeEffects: Sendable {
         while !partStats.isEmpty { partStats.removeLast() }
     }
 
-    /// For an effect on a node.
+    /// Records an effect on the node at `path`. The path is copied only if recording is on.
     @inline(__always)
     mutating func record(at path: Span<UInt8>, _ effect: (NodePath) -> Effect) {
         if isRecording { effects.append(effect(copy(path))) }

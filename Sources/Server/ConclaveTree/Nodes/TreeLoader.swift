@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Builds the tree while storage reads the history.
+/// Builds a tree from the snapshot and the transactions that storage reads during recovery.
 package struct TreeLoader: RecoveryTarget {
     package private(set) var tree: DataTree
     package private(set) var problems: [LoadProblem] = []
@@ -37,7 +37,8 @@ package struct TreeLoader: RecoveryTarget {
         problems = tree.finishLoading(zxid: zxid, digest: digest)
     }
 
-    /// The places of new nodes in a large table are far apart: they are fetched together, see ``PathTable/touch(_:)``.
+    /// Replays a batch of transactions. It first prefetches the hash buckets of all new nodes, so that their cache
+    /// misses overlap; see ``PathTable/touch(_:)``.
     package mutating func replay(run: [Transaction]) {
         hashes.removeAll(keepingCapacity: true)
         for index in run.indices {
@@ -55,7 +56,7 @@ package struct TreeLoader: RecoveryTarget {
             if recent.count > recentLimit { _ = recent.popFirst() }
         }
         if let mismatch = effects.digestMismatch {
-            // The first few say enough.
+            // The first few mismatches are enough for a diagnosis.
             if digestMismatches.count < 16 { digestMismatches.append(mismatch) }
             effects.removeAll()
         }

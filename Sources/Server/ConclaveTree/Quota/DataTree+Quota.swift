@@ -1,8 +1,9 @@
 import ConclaveCore
 
-/// Quotas: registration by nodes under /zookeeper/quota, usage kept in place, hard limits.
+/// Tracks the quotas that nodes under /zookeeper/quota define, updates their usage, and checks hard limits.
 ///
-/// Usage is rewritten without zxid, version or watch, and lies below /zookeeper/, which the digest leaves out.
+/// A usage node is rewritten without changing its zxid or version and without triggering watches. It does not affect
+/// the digest, which excludes everything below /zookeeper/.
 /// Source: ClientProtocol.md, section 11.1.
 extension DataTree {
     private static let quotaRoot = Array("/zookeeper/quota".utf8)
@@ -12,7 +13,7 @@ extension DataTree {
     /// Whether a hard limit would be exceeded.
     ///
     /// - Parameters:
-    ///   - bytes: by how much the data grows, what is in flight included.
+    ///   - bytes: how much the data grows, including pending transactions.
     ///   - nodes: how many nodes are added, those in flight included.
     ///   - path: the node that is created or set.
     package func quotaViolation(adding bytes: Int, nodes: Int, at path: NodePath) -> Bool {
@@ -44,7 +45,7 @@ extension DataTree {
         replaceData(of: slot, path: path.span, with: data.span)
     }
 
-    /// Registers the path of new limits; computes usage where the node for it appears.
+    /// Registers a quota if the new node is a limits node, or computes the usage if it is a usage node.
     mutating func quotaNodeCreated(_ path: Span<UInt8>) {
         guard let (quota, isLimits) = Self.quotaNode(path) else { return }
         if isLimits { quotas.insert(quota) } else { recomputeUsage(of: quota) }
@@ -55,7 +56,8 @@ extension DataTree {
         quotas.remove(quota)
     }
 
-    /// The path that a quota node is for; `nil` for any other node and for the root, whose quota never counts.
+    /// Returns the path to which a limits or usage node applies. Returns `nil` for other nodes and for a quota on the
+    /// root, which is never enforced.
     private static func quotaNode(_ path: Span<UInt8>) -> (quota: [UInt8], isLimits: Bool)? {
         guard begins(path, with: quotaRoot) else { return nil }
         for (name, isLimits) in [(limitsName, true), (usageName, false)] {
@@ -79,7 +81,7 @@ extension DataTree {
         let usagePath = Self.quotaRoot + quota + Self.usageName
         guard let slot = find(usagePath.span)?.rawValue else { return }
         var usage = QuotaLimits(count: 0, bytes: 0)
-        // A quota may be there before the node that it is for: nothing is used yet.
+        // A quota can be created before the node that it limits. Its usage is then zero.
         if let top = find(quota.span)?.rawValue {
             forEachNode(from: top) { node in
                 usage.count += 1

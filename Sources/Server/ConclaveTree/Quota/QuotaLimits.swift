@@ -4,12 +4,12 @@
 /// count=<n>,bytes=<n>
 /// count=<n>,bytes=<n>=;byteHardLimit=<n>;countHardLimit=<n>
 /// ```
-/// The stray `=` in front of the further keys is the reference's and is kept. -1 means no limit.
+/// Apache's server writes a stray `=` before the additional keys, and this type does the same. -1 means no limit.
 /// Source: ClientProtocol.md, section 11.1.
 package struct QuotaLimits: Equatable, Sendable {
     package var count: Int64 = -1
     package var bytes: Int64 = -1
-    /// Every other key that the text names, sorted.
+    /// The entries other than `count` and `bytes`, sorted by key.
     private var others: [Entry] = []
 
     private struct Entry: Equatable, Sendable {
@@ -27,7 +27,7 @@ package struct QuotaLimits: Equatable, Sendable {
         self.bytes = bytes
     }
 
-    /// Reads the text; pieces that make no sense are left out.
+    /// Parses the text of a quota node, skipping malformed entries.
     package init(parsing text: some Collection<UInt8>) {
         for piece in text.split(whereSeparator: { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";") }) {
             let parts = piece.split(separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
@@ -60,7 +60,7 @@ package struct QuotaLimits: Equatable, Sendable {
         }
     }
 
-    /// The text.
+    /// The text to store in a quota node.
     package var encoded: [UInt8] {
         var text = Array("count=\(count),bytes=\(bytes)".utf8)
         if !others.isEmpty { text.append(UInt8(ascii: "=")) }

@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// The paths that bear a quota, found by the paths below them.
+/// The set of paths that have a quota. It finds the quota that applies to a node.
 struct QuotaTable: Sendable {
     private let hash: PathHash
-    /// Looked up by hash only, never iterated. Paths with one hash share an entry.
+    /// The paths by hash; colliding paths share an entry. The dictionary is never iterated, so its order cannot affect
+    /// a result.
     private var paths: [UInt64: [[UInt8]]] = [:]
 
     init(hash: PathHash) { self.hash = hash }
@@ -21,7 +22,7 @@ struct QuotaTable: Sendable {
         if paths[key]?.isEmpty == true { paths[key] = nil }
     }
 
-    /// The longest registered path that is the given one or above it. Cost: one look-up per component.
+    /// Returns the deepest quota path that equals `path` or is an ancestor of it. Cost: one lookup for each component.
     func deepest(above path: Span<UInt8>) -> [UInt8]? {
         var end = path.count
         while end > 1 {

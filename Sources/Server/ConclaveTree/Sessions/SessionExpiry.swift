@@ -1,30 +1,30 @@
 import ConclaveCore
 
-/// When sessions end that are not heard of: buckets one tick wide.
+/// Expires idle sessions, using buckets that are one tick wide.
 ///
-/// A session touched at `t` expires at the end of the tick in which `t + timeout` falls, so it lives between its
-/// timeout and its timeout plus one tick. A touch only notes the new end; the bucket in which the session was filed
-/// finds out when its time comes and files it again, so that a session costs work once per timeout and not once per
-/// request.
+/// A session touched at `t` expires at the end of the tick that contains `t + timeout`, so it lives at most one tick
+/// longer than its timeout. A touch only updates the session's deadline. The session moves to a later bucket when its
+/// old bucket comes due, so it is moved once per timeout and not once per request.
 /// Source: ClientProtocol.md, section 2.3.
 package struct SessionExpiry: Sendable {
     private struct Entry: Sendable {
         var timeoutMilliseconds: Int64
         /// The number of the tick at whose beginning the session ends.
         var end: Int64
-        /// The bucket that the session is filed in; at most ``end``.
+        /// The tick of the bucket that currently holds the session. It is never later than ``end``.
         var filed: Int64
     }
 
     private struct Bucket: Sendable {
         let tick: Int64
-        /// In the order of filing; sessions that have gone or been filed elsewhere since are still there.
+        /// The sessions in insertion order. Entries of sessions that were since removed or moved are stale and are
+        /// skipped.
         var sessions: [SessionID] = []
     }
 
     private let tickMilliseconds: Int64
     private var entries: [SessionID: Entry] = [:]
-    /// Sorted by tick.
+    /// The buckets, sorted by tick.
     private var buckets: [Bucket] = []
 
     /// - Parameter tickMilliseconds: at least 1.
@@ -32,18 +32,18 @@ package struct SessionExpiry: Sendable {
 
     package var count: Int { entries.count }
 
-    /// Those that are watched over, sorted.
+    /// The tracked sessions, sorted by id.
     package var sessions: [SessionID] { entries.keys.sorted() }
 
     package func contains(_ session: SessionID) -> Bool { entries[session] != nil }
 
-    /// What the session was added with; `nil` for an unknown one.
+    /// Returns a session's timeout, or `nil` if the session is unknown.
     package func timeoutMilliseconds(of session: SessionID) -> Int64? { entries[session]?.timeoutMilliseconds }
 
     /// When the session ends unless it is touched; `nil` for an unknown one.
     package func end(of session: SessionID) -> Instant? { entries[session].map { moment($0.end) } }
 
-    /// Watches over a session from now on, with its full timeout; one that is known gets the new timeout.
+    /// Starts tracking a session with its full timeout. A session that is already tracked gets the new timeout.
     package mutating func add(_ session: SessionID, timeoutMilliseconds: Int64, now: Instant) {
         let timeout = max(0, timeoutMilliseconds)
         let end = end(now, timeout)
@@ -51,8 +51,8 @@ package struct SessionExpiry: Sendable {
         file(session, in: end)
     }
 
-    /// The session has been heard of.
-    /// - Returns: `false` for an unknown one. Costs O(1).
+    /// Extends a session's deadline after activity from its client. Cost: O(1).
+    /// - Returns: `false` if the session is unknown.
     @discardableResult
     package mutating func touch(_ session: SessionID, now: Instant) -> Bool {
         guard let entry = entries[session] else { return false }
@@ -71,8 +71,7 @@ package struct SessionExpiry: Sendable {
         for (session, entry) in known { add(session, timeoutMilliseconds: entry.timeoutMilliseconds, now: now) }
     }
 
-    /// Takes out the sessions whose time is over.
-    /// - Returns: them, sorted.
+    /// Removes the expired sessions and returns them, sorted by id.
     package mutating func expire(now: Instant) -> [SessionID] {
         var expired: [SessionID] = []
         while let first = buckets.first, moment(first.tick) <= now {
@@ -91,14 +90,14 @@ package struct SessionExpiry: Sendable {
         return expired.sorted()
     }
 
-    /// When ``expire(now:)`` has something to look at; `nil` without sessions.
+    /// When ``expire(now:)`` should next be called, or `nil` if no bucket is waiting.
     package var nextDeadline: Instant? { buckets.first.map { moment($0.tick) } }
 
     private func end(_ now: Instant, _ timeout: Int64) -> Int64 {
         let (sum, overflow) = now.milliseconds.addingReportingOverflow(timeout)
         let end = overflow ? Int64.max : sum
         let (quotient, remainder) = end.quotientAndRemainder(dividingBy: tickMilliseconds)
-        // Rounded down also below zero, so that a bucket is one tick wide everywhere.
+        // Return the floor of the quotient plus one, also for negative times, so that every bucket is one tick wide.
         return remainder < 0 || quotient == .max ? quotient : quotient + 1
     }
 
@@ -108,7 +107,7 @@ package struct SessionExpiry: Sendable {
     }
 
     private mutating func file(_ session: SessionID, in tick: Int64) {
-        // From the end: new ends are mostly the latest.
+        // Search from the end, because a new deadline is usually the latest.
         var index = buckets.count
         while index > 0, buckets[index - 1].tick > tick { index -= 1 }
         if index == 0 || buckets[index - 1].tick != tick {

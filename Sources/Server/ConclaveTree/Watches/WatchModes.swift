@@ -7,19 +7,20 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     @inlinable
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Set by exists and getData: created, deleted or data changed, once.
+    /// A one-shot watch, set by exists and getData, that fires when the node is created, deleted or written.
     package static let data = WatchModes(rawValue: 1)
-    /// Set by getChildren: children changed or node deleted, once.
+    /// A one-shot watch, set by getChildren, that fires when the children change or the node is deleted.
     package static let child = WatchModes(rawValue: 2)
-    /// Both of them, for good.
+    /// A watch for both data and child events that stays set after it fires.
     package static let persistent = WatchModes(rawValue: 4)
-    /// Created, deleted and data changed of the path and everything below it, for good.
+    /// A persistent watch that fires when the node or any descendant is created, deleted or written.
     package static let recursive = WatchModes(rawValue: 8)
 
     static let once: WatchModes = [.data, .child]
     package static let all: WatchModes = [.data, .child, .persistent, .recursive]
 
-    /// 1 if they hear both of a node's data and of its list of children, else 0.
+    /// 1 if these modes watch both a node's data and its children, which Apache's server counts as two watches, and
+    /// otherwise 0.
     var twofold: Int { !isDisjoint(with: [.child, .persistent]) && self != .child ? 1 : 0 }
 
     /// The mode that an addWatch request names: 0 persistent, 1 recursive; `nil` for anything else.

@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// Events with the connections that must get them: a buffer to be used again and again.
+/// A reusable buffer of watch events and the connections that must receive them.
 package struct WatchNotifications: Sendable {
     /// One event for one or more connections.
     package struct Event: Equatable, Sendable {
         package let kind: WatchEvent.Kind
         package let path: NodePath
-        /// Who may see it: those with READ by this list (CVE-2024-23944); `nil` means everybody.
+        /// The ACL in which a receiver needs the READ permission (CVE-2024-23944), or `nil` if no check is needed.
         package let acl: [ACL]?
-        /// Which of ``WatchNotifications/watchers`` get it, in ascending order.
+        /// The range of ``WatchNotifications/watchers`` that holds the event's receivers, in ascending order.
         package let receivers: Range<Int>
     }
 
@@ -19,18 +19,19 @@ package struct WatchNotifications: Sendable {
 
     package var isEmpty: Bool { events.isEmpty }
 
-    /// Keeps the memory.
+    /// Empties the buffer and keeps its capacity.
     package mutating func removeAll() {
         events.removeAll(keepingCapacity: true)
         watchers.removeAll(keepingCapacity: true)
     }
 
-    /// Ends an event whose receivers have been appended since `start`; without any there is none.
+    /// Adds an event for the receivers that were appended to `watchers` from index `start`. Does nothing if there are
+    /// none.
     mutating func close(_ kind: WatchEvent.Kind, _ path: NodePath, _ acl: [ACL]?, from start: Int) {
         guard watchers.count > start else { return }
         if watchers.count - start > 1 {
             watchers[start...].sort()
-            // A connection may watch the node and, recursively, several of those above it.
+            // Remove duplicates, because a connection may watch the node itself and several ancestors recursively.
             var kept = start + 1
             for index in (start + 1)..<watchers.count where watchers[index] != watchers[kept - 1] {
                 watchers[kept] = watchers[index]

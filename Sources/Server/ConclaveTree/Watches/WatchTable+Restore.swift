@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What a client that has reconnected asks for: its watches, and the events that it missed.
+/// The watches that a reconnected client asks to restore.
 package struct WatchRestoration: Sendable {
     /// The last zxid that the client saw.
     package var relativeZxid: Zxid
@@ -24,18 +24,20 @@ package struct WatchRestoration: Sendable {
 }
 
 extension WatchTable {
-    /// An event for the client that has reconnected.
+    /// An event that occurred while the client was disconnected.
     package struct MissedEvent: Equatable, Sendable {
         package let kind: WatchEvent.Kind
         package let path: NodePath
-        /// Who may see it; `nil` means everybody. A node that is gone has no list any more.
+        /// The ACL that decides who may see the event. It is `nil`, meaning no check, for the open ACL and for a
+        /// deleted node.
         package let acl: [ACL]?
     }
 
-    /// Sets the watches of a client that has reconnected, path by path, or finds that they have fired in the meantime.
+    /// Restores a reconnected client's watches. A one-shot watch whose node changed in the meantime yields a missed
+    /// event instead.
     ///
-    /// - Returns: the missed events in the order of the request, and whether every watch found room; what came after
-    ///   the limit is not watched.
+    /// - Returns: the missed events in request order, and whether all watches fitted into the budget. Watches that did
+    ///   not fit are not set.
     /// - Source: ClientProtocol.md, section 9.3.
     package mutating func restore(
         _ request: WatchRestoration, for watcher: UInt64, tree: borrowing DataTree

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// What operators ask: `wchs`, `wchc`, `wchp` and the watch count of `mntr`.
+/// Statistics for the four-letter words `wchs`, `wchc`, `wchp` and `mntr`.
 ///
-/// Like the reference, the first three look at the data table only, where child watches are not.
+/// As in Apache's server, the first three omit child watches.
 extension WatchTable {
     package struct Summary: Equatable, Sendable {
         package var watchers: Int
@@ -18,7 +18,7 @@ extension WatchTable {
 
     private static let dataTable: WatchModes = [.data, .persistent, .recursive]
 
-    /// Numbers for `wchs`. Cost: all watches.
+    /// The totals that `wchs` reports. Cost: one pass over all watches.
     package var summary: Summary {
         var summary = Summary()
         var seen: Set<UInt32> = []
@@ -32,7 +32,8 @@ extension WatchTable {
         return summary
     }
 
-    /// The entries of Apache 3.9's two tables, of data and of children: a persistent watch stands in each. Cost: O(1).
+    /// The watch count as Apache's server 3.9 reports it. That server has separate tables for data and child watches,
+    /// so a persistent watch counts twice. Cost: O(1).
     package var entryCount: Int { count + twofoldCount }
 
     /// How many paths a connection watches, in any way.
@@ -40,7 +41,8 @@ extension WatchTable {
         slotOfWatcher[watcher].map { watchers[Int($0)].places.count } ?? 0
     }
 
-    /// Some of them. For display only: choice and order depend on hashes.
+    /// Returns up to `limit` of the paths that a connection watches. Use it only for display, because the selection and
+    /// order depend on hashing.
     package func watchedPaths(of watcher: UInt64, limit: Int) -> [NodePath] {
         guard let slot = slotOfWatcher[watcher] else { return [] }
         return watchers[Int(slot)].places.keys.prefix(limit).map { paths[Int($0)].path }

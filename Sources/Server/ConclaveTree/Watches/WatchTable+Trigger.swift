@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// What changes of the tree mean for watches.
+/// Turns changes of the tree into watch events.
 ///
-/// Source: ClientProtocol.md, section 9.1. One event per connection, change and path; recursive watches never hear that
-/// children changed (ZOOKEEPER-4475).
+/// A connection gets one event for each change and path. Recursive watches get no children-changed events
+/// (ZOOKEEPER-4475).
+/// Source: ClientProtocol.md, section 9.1.
 extension WatchTable {
     /// Appends the events that a change brings about, in the order in which they must be sent.
     package mutating func trigger(_ effect: TreeEffects.Effect, into output: inout WatchNotifications) {
@@ -47,7 +48,7 @@ extension WatchTable {
         let start = output.watchers.count
         let parent = bytes.extracting(0..<max(slash, 1))
         fire(at: parent, heard: [.child, .persistent], used: .child, into: &output.watchers)
-        // Only an event that somebody hears needs a path of its own.
+        // Allocate the parent's path only if the event has a receiver.
         guard output.watchers.count > start else { return }
         output.close(.childrenChanged, path.parent ?? .root, acl, from: start)
     }

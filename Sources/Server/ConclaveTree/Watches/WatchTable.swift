@@ -1,33 +1,34 @@
 import ConclaveCore
 
-/// Which connections watch which paths, and in which ways.
+/// Records which connections watch which paths, and in which modes.
 ///
-/// A watcher is a connection, known by a number that is never used again; watches die with it. Nothing is stored per
-/// event: telling a thousand watchers of one path costs a thousand steps, and a change that nobody watches costs two
-/// look-ups, or none if the table is empty.
+/// A watcher is a connection, identified by a number that is never reused, and its watches end when it closes. Firing
+/// costs one step for each watcher of the path. A change that is not watched costs two lookups, or none if the table is
+/// empty.
 package struct WatchTable: Sendable {
     static let none = UInt32.max
 
-    /// One connection at one path.
+    /// One connection's watch on one path.
     struct Watch: Sendable {
         var watcher: UInt64
-        /// The slot of the watcher.
+        /// The connection's index in `watchers`.
         var slot: UInt32
         var modes: WatchModes
     }
 
     struct Path: Sendable {
         var path: NodePath
-        /// In no particular order, but in one that follows from the table's history.
+        /// The watches on this path, in an arbitrary but deterministic order.
         var watches: [Watch] = []
         /// The next path with the same hash, or the next free slot.
         var next = WatchTable.none
     }
 
     struct Watcher: Sendable {
-        /// Slots of paths, each with the place of the watch there. Never iterated where the order could be seen.
+        /// Maps the slot of each watched path to the watch's index in that path's list. The dictionary's order must not
+        /// affect the server's behaviour.
         var places: [UInt32: Int] = [:]
-        /// What its watches count for together.
+        /// The estimated memory of this connection's watches.
         var bytes = 0
 
         mutating func add(_ path: UInt32, at place: Int, _ cost: Int) {
@@ -41,9 +42,9 @@ package struct WatchTable: Sendable {
         }
     }
 
-    /// How much watches may take, by an estimate: each counts its path and ``watchOverheadBytes``.
+    /// The limits on watches. A watch's memory is estimated as its path length plus ``watchOverheadBytes``.
     package struct Budget: Equatable, Sendable {
-        /// How many paths one connection may watch, whatever they take.
+        /// The maximum number of paths that one connection may watch, regardless of their size.
         package var pathsPerWatcher = Int.max
         package var bytesPerWatcher = Limits.watchBytesPerConnection.value
         package var bytes = Limits.watchBytes.value
@@ -51,7 +52,7 @@ package struct WatchTable: Sendable {
         package init() {}
     }
 
-    /// What a watch takes besides its path: entries in the lists of its path and of its connection, and in their tables.
+    /// The estimated memory of a watch apart from its path: its entries in the lists and hash tables.
     package static let watchOverheadBytes = 200
 
     package let budget: Budget
@@ -65,10 +66,10 @@ package struct WatchTable: Sendable {
     let hash: PathHash
     /// How many watches there are: pairs of connection and path.
     package private(set) var count = 0
-    /// What all watches count for together.
+    /// The estimated memory of all watches.
     package private(set) var bytes = 0
     var recursiveCount = 0
-    /// See ``WatchModes/twofold``.
+    /// The number of watches that cover both data and children; see ``WatchModes/twofold``.
     private(set) var twofoldCount = 0
 
     package init(budget: Budget = Budget(), hashSeed: UInt64 = 0x6A09_E667_F3BC_C908) {
@@ -80,7 +81,7 @@ package struct WatchTable: Sendable {
 
     // MARK: Adding and removing
 
-    /// Adds ways of watching a path to those that a connection has already. Costs O(1).
+    /// Adds `modes` to a connection's watch on a path. The path is copied only if it is new. Cost: O(1).
     ///
     /// - Returns: `false`, and nothing is added, if there is no room in the ``budget``.
     package mutating func add(_ path: Span<UInt8>, _ modes: WatchModes, for watcher: UInt64) -> Bool {
@@ -92,7 +93,7 @@ package struct WatchTable: Sendable {
         return add(at: pathSlot, modes, for: watcher)
     }
 
-    /// Adds ways of watching a path to those that a connection has already. Costs O(1).
+    /// Adds `modes` to a connection's watch on a path. Cost: O(1).
     ///
     /// - Returns: `false`, and nothing is added, if there is no room in the ``budget``.
     package mutating func add(_ path: NodePath, _ modes: WatchModes, for watcher: UInt64) -> Bool {
@@ -141,8 +142,8 @@ package struct WatchTable: Sendable {
         return paths[Int(pathSlot)].watches[place].modes
     }
 
-    /// Takes exactly the given ways of watching from a connection (ZOOKEEPER-4472).
-    /// - Returns: `false` if it had none of them.
+    /// Removes exactly the given modes from a connection's watch (ZOOKEEPER-4472).
+    /// - Returns: `false` if the watch had none of these modes.
     package mutating func remove(_ path: NodePath, _ modes: WatchModes, for watcher: UInt64) -> Bool {
         let path = path.utf8.isEmpty ? .root : path
         guard let slot = slotOfWatcher[watcher], let pathSlot = find(path.utf8.span),
@@ -160,8 +161,8 @@ package struct WatchTable: Sendable {
         let places = watchers[Int(slot)].places
         bytes -= watchers[Int(slot)].bytes
         watchers[Int(slot)].bytes = 0
-        // Each of them is at another path, so their order shows nowhere but in the order in which slots of paths are
-        // used again, which nothing outside sees. The places of the watcher itself are dropped all at once.
+        // Iterating the dictionary is safe: each watch is on a different path, so the order affects only how path slots
+        // are reused, which is not observable. Clear the watcher's own map in one step.
         watchers[Int(slot)].places = [:]
         for (pathSlot, place) in places {
             if paths[Int(pathSlot)].watches[place].modes.contains(.recursive) { recursiveCount -= 1 }
@@ -172,7 +173,7 @@ package struct WatchTable: Sendable {
         freeWatchers.append(slot)
     }
 
-    /// Sets the modes of a watch; without any it goes.
+    /// Sets the modes of a watch, or removes the watch if `modes` is empty.
     private mutating func setModes(at pathSlot: UInt32, _ place: Int, _ modes: WatchModes) {
         let old = paths[Int(pathSlot)].watches[place].modes
         recursiveCount += (modes.contains(.recursive) ? 1 : 0) - (old.contains(.recursive) ? 1 : 0)
@@ -185,7 +186,7 @@ package struct WatchTable: Sendable {
         removeWatch(at: pathSlot, place)
     }
 
-    /// Takes a watch from a path's list; the last one moves to its place.
+    /// Removes a watch from a path's list by moving the last watch into its position.
     private mutating func removeWatch(at pathSlot: UInt32, _ place: Int) {
         let last = paths[Int(pathSlot)].watches.removeLast()
         if place < paths[Int(pathSlot)].watches.count {
@@ -198,12 +199,12 @@ package struct WatchTable: Sendable {
 
     // MARK: Firing
 
-    /// Takes the ways of watching that an event uses up from all watches of a path, and appends who hears of it to
-    /// `output`.
+    /// Appends the connections that must receive an event to `output`, and removes the one-shot watches that it
+    /// consumes.
     ///
     /// - Parameters:
-    ///   - heard: whoever watches in one of these ways hears of it.
-    ///   - used: these end with the event.
+    ///   - heard: the modes that receive the event.
+    ///   - used: the modes that the event removes.
     mutating func fire(at path: Span<UInt8>, heard: WatchModes, used: WatchModes, into output: inout [UInt64]) {
         guard let pathSlot = find(path) else { return }
         var kept = 0
@@ -228,7 +229,7 @@ package struct WatchTable: Sendable {
         if kept == 0 { dropPath(pathSlot) }
     }
 
-    /// Appends who watches a path recursively.
+    /// Appends the connections that have a recursive watch on `path` to `output`.
     func listRecursive(at path: Span<UInt8>, into output: inout [UInt64]) {
         guard let pathSlot = find(path) else { return }
         for watch in paths[Int(pathSlot)].watches where watch.modes.contains(.recursive) {

@@ -1,12 +1,13 @@
 import ConclaveCore
 
-/// One exact snapshot in a backup, and the transactions behind it.
+/// One segment of a backup: an exact snapshot and the transactions that follow it.
 package struct BackupPart: Equatable, Sendable {
-    /// Names its two files.
+    /// The number N in the part's file names, `N.snapshot` and `N.log`.
     package let number: Int64
     /// The zxid of the snapshot.
     package let start: Zxid
-    /// The earliest time at which the snapshot is known to have been the state; milliseconds since 1970.
+    /// The earliest time at which the ensemble is known to have been in the snapshot's state, in milliseconds since
+    /// 1970.
     package let sinceMilliseconds: Int64
     /// The newest transaction.
     package var end: Zxid
@@ -15,7 +16,7 @@ package struct BackupPart: Equatable, Sendable {
     /// The newest transaction that is known to be committed; below ``start`` if there is none.
     package var committed = Zxid(rawValue: -1)
     package var snapshotBytes: Int64 = 0
-    /// How much of the log is durable. An interrupted backup may have left more.
+    /// The durable length of the part's log. An interrupted backup may have left additional bytes, which are ignored.
     package var logBytes: Int64 = 0
 
     package init(number: Int64, start: Zxid, sinceMilliseconds: Int64) {
@@ -26,14 +27,14 @@ package struct BackupPart: Equatable, Sendable {
     }
 }
 
-/// What a backup holds. Files count only as far as the catalog names them.
+/// The index of a backup. Files and bytes that it does not list are not part of the backup.
 package struct BackupCatalog: Equatable, Sendable {
-    /// Oldest first. Each one starts where the one before ends, or later: that is a gap.
+    /// The parts, oldest first. Each starts where the previous part ends, or later if the backup has a gap.
     package var parts: [BackupPart] = []
 
     package init() {}
 
-    /// Parts without a gap between them, each run as one.
+    /// The continuous ranges of the backup, formed by merging parts that have no gap between them.
     package var ranges: [BackupPart] {
         parts.reduce(into: []) { ranges, part in
             guard var range = ranges.last, range.end == part.start else { return ranges.append(part) }
@@ -48,16 +49,17 @@ package struct BackupCatalog: Equatable, Sendable {
     /// The newest state that is known to be committed.
     package var newestCommitted: Zxid? { parts.last { $0.committed >= $0.start }?.committed }
 
-    /// Notes that a transaction is committed, and with it the earlier ones of its epoch, also beyond a gap.
+    /// Marks `zxid` and all earlier transactions of its epoch as committed, even across a gap.
     ///
-    /// It says nothing about a part that ends in an earlier epoch: that end may have been cut off.
+    /// A part that ends in an earlier epoch is unaffected, because a later leader may have truncated its last
+    /// transactions.
     package mutating func confirm(_ zxid: Zxid) {
         for index in parts.indices where parts[index].end.epoch == zxid.epoch {
             parts[index].committed = max(parts[index].committed, min(zxid, parts[index].end))
         }
     }
 
-    /// Forgets the parts that end before a time, but not the newest committed state.
+    /// Removes the parts that end before the given time, but always keeps the part with the newest committed state.
     package mutating func forget(before milliseconds: Int64) {
         guard let needed = parts.lastIndex(where: { $0.committed >= $0.start }) else { return }
         parts.removeFirst(parts[..<needed].prefix { $0.untilMilliseconds < milliseconds }.count)
@@ -86,11 +88,12 @@ extension BackupCatalog {
     }
 }
 
-/// What restores from a backup have used up, so that the next one stays above it.
+/// The epochs and sequence numbers that earlier restores of this backup have used, so that the next restore chooses
+/// higher ones.
 package struct RestoreRecord: Equatable, Sendable {
     /// The epoch of the last restored state.
     package var epoch: Int64 = 0
-    /// The sum of all margins.
+    /// The total by which all restores so far have advanced sequence numbers.
     package var margin: Int64 = 0
 
     package init() {}

@@ -3,20 +3,21 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Where the server's logs do not simply go on from the end of the backup.
+/// Handles gaps and truncations, where the server's logs do not continue directly from the end of the backup.
 extension BackupCopier {
-    /// Whether a transaction that was just read stands directly behind a state in the ensemble's history.
+    /// Returns whether `next`, the transaction that was just read, directly follows `state` in the ensemble's history.
     ///
-    /// Numbers do not tell when an epoch ends. A server that was sent a snapshot keeps its old log, with an end that may never
-    /// have been committed, and the digest misses an end that the next transaction overwrites. The snapshot tells.
+    /// Zxids cannot reveal a gap between epochs. A server that received a snapshot keeps its old log, whose last
+    /// transactions may be uncommitted, and digests miss this if the next transaction overwrites their effect. This
+    /// method therefore looks for such a snapshot between the two zxids.
     mutating func follows(_ next: Transaction, _ state: ReplayedState) throws(StorageError) -> Bool {
         let (end, zxid) = (state.zxid, next.header.zxid)
         if zxid.rawValue == end.rawValue &+ 1 { return true }
-        // Apache's server uses a number up when it cannot decode a multi.
+        // Allow skipped zxids within one file, because Apache's server skips one when it cannot decode a multi.
         guard end.isFollowed(by: zxid) || zxid.epoch == end.epoch && source.isInSameFile else { return false }
         let isLogged = try source.holds(end)
         let snapshots = try source.currentSnapshots()
-        // Without an older snapshot, the one that would tell may have been purged.
+        // Require a snapshot at or before `end`. Without one, a snapshot that would reveal a gap may have been purged.
         guard source.damage == nil, snapshots.contains(where: { isLogged ? $0.zxid <= end : $0.zxid == end }) else {
             return false
         }
@@ -24,25 +25,28 @@ extension BackupCopier {
         return true
     }
 
-    /// Whether a later snapshot only marks the begin of an epoch and holds the same tree.
+    /// Returns whether a snapshot was taken at the start of an epoch and holds the same tree as `state`.
     mutating func isSame(_ name: SnapshotName, as state: ReplayedState) -> Bool {
         guard name.zxid.counter == 0 else { return false }
         if epochSnapshot?.zxid != name.zxid {
-            // What cannot be read proves nothing.
+            // An unreadable snapshot is treated as different.
             epochSnapshot = (try? read(name)).map { (name.zxid, $0.state.tree.digest) }
         }
         return epochSnapshot?.digest == state.tree.digest
     }
 
-    /// Drops the end of the backup, if the server's history is whole and goes past it into a later epoch.
+    /// Drops uncommitted transactions from the end of the backup, if the server's history continues into a later epoch
+    /// without them and has no gap. Returns whether it dropped any.
     mutating func rewind(from end: Zxid, now: WallTime) throws(StorageError) -> Bool {
-        // Files that cannot be read prove no cut. The caller looks for a later snapshot, and reports if there is none.
+        // Unreadable files are no evidence of a truncation. The caller then looks for a later snapshot, and reports an
+        // error if there is none.
         guard let name = source.snapshots.last(where: { $0.zxid < end }),
             let (common, next, since) = try? exactState(name, through: end, now: now), common.zxid < end,
             let next, next.header.zxid.epoch > end.epoch, try follows(next, common)
         else { return false }
         var trial = common
-        // The same: with a wrong digest something is missing here.
+        // A digest mismatch means that the server's log lacks transactions, so it is no evidence of a truncation
+        // either.
         guard (try? trial.apply(next, from: source.path)) != nil else { return false }
         if let committed = catalog.newestCommitted, committed > common.zxid {
             throw foreign("it lacks the committed transaction \(committed)")
@@ -64,7 +68,7 @@ extension BackupCopier {
         return true
     }
 
-    /// Begins a part with the oldest snapshot of the server that is of use and later than the end of the backup.
+    /// Starts a new part from the server's oldest usable snapshot that is later than the end of the backup.
     mutating func begin(after end: Zxid?, because obstacle: StorageError?, now: WallTime) throws(StorageError) {
         var problems = obstacle.map { [$0] } ?? []
         for name in source.snapshots where end.map({ name.zxid > $0 }) ?? true {
@@ -83,8 +87,9 @@ extension BackupCopier {
             ?? StorageError(.noSnapshot, file: source.path, "the server has no snapshot")
     }
 
-    /// A snapshot with the transactions through a zxid, and with all of which it may hold parts.
-    /// - Returns: also the transaction that was read next, and a time at which this was the state.
+    /// Loads a snapshot and replays the log through `wanted`, and further if the snapshot is fuzzy and contains later
+    /// changes.
+    /// - Returns: the exact state, the transaction that follows it, and a time at which the state was current.
     private mutating func exactState(
         _ name: SnapshotName, through wanted: Zxid, now: WallTime
     ) throws(StorageError) -> (state: ReplayedState, next: Transaction?, since: Int64) {
@@ -92,7 +97,7 @@ extension BackupCopier {
         var (state, hasDigest) = try read(name)
         let reach = state.tree.newestTrace
         var next = try source.next(after: state.zxid)
-        // Only the digest tells how far a fuzzy snapshot reaches: without one, every transaction is needed.
+        // Only its digest records how far a fuzzy snapshot reaches, so without a digest the entire log is replayed.
         while let transaction = next, transaction.header.zxid <= max(wanted, reach) || !hasDigest {
             guard try follows(transaction, state) else { throw missing(after: state.zxid) }
             try state.apply(transaction, from: source.path)
@@ -111,10 +116,10 @@ extension BackupCopier {
 }
 
 extension DataTree {
-    /// The newest transaction of which the tree holds a part.
+    /// The newest transaction whose effects the tree contains, even partly.
     fileprivate var newestTrace: Zxid {
         var copy = self
-        // The node bears the version of the list of servers, which need not be a transaction of this history.
+        // Reset `/zookeeper/config`, whose mzxid is the version of the server list and may not belong to this history.
         copy.installConfiguration([], version: .zero, timeMilliseconds: 0)
         copy.detachFromHistory()
         return copy.lastProcessed

@@ -4,17 +4,18 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Brings a backup up to date with the files of a server, round by round.
+/// Incrementally copies a server's files into a backup. Each call of `copy` is one round.
 ///
-/// It applies every transaction to a tree of its own. That checks the digests, and gives snapshots that are exact, which those of
-/// Apache's server are not.
+/// The copier applies every transaction to its own tree. This verifies the digests and yields exact snapshots, whereas
+/// Apache's server writes fuzzy ones.
 ///
-/// The log of a member of an ensemble may end with proposals that are cut off later. They are copied, and count as committed
-/// when a transaction of a later epoch follows them, or when a client has seen them (``Witness``).
+/// An ensemble member's log may end with proposals that are truncated later. They are copied, but are marked as
+/// committed only when a transaction of a later epoch follows them or a client has seen them (``Witness``).
 package struct BackupCopier<D: Disk> {
-    /// What a client has learnt from the ensemble, after a sync.
+    /// Evidence from a client that has synced with the ensemble, showing how far transactions are committed.
     package struct Witness: Sendable {
-        /// Has written a transaction. Only if the logs show it is this the ensemble that they belong to.
+        /// The client's session, which has written a transaction. Finding it in the log proves that the log belongs to
+        /// the ensemble that the client reached.
         let session: SessionID
         let committed: Zxid
 
@@ -26,39 +27,39 @@ package struct BackupCopier<D: Disk> {
 
     package var source: LiveDataReader<D>
     package internal(set) var folder: BackupFolder<D>
-    /// What is durable.
+    /// The catalog as it was last written to disk.
     package private(set) var published: BackupCatalog
     package var checksDigests = true
-    /// A new part begins when the log is longer than this and than twice its snapshot.
+    /// A new part begins when the current part's log exceeds both this size and twice the size of its snapshot.
     package var partBytes: Int64 = 64 << 20
-    /// Older parts are removed; `nil` keeps all.
+    /// The retention period. Older parts are removed, and `nil` keeps all parts.
     package var keepMilliseconds: Int64?
     /// Whether the last round has copied everything that was committed when it began.
     package private(set) var isCurrent = false
 
     var catalog: BackupCatalog
-    /// At the end of the catalog's last part; `nil` if it has to be read.
+    /// The tree at the end of the backup, or `nil` if it must be loaded from the backup's files.
     var state: ReplayedState?
     var progress = BackupProgress()
     var witness: Witness?
     var provenSession: SessionID?
-    /// The snapshot at the begin of an epoch that was read last.
+    /// Caches the digest of the most recently read snapshot that was taken at the start of an epoch.
     var epochSnapshot: (zxid: Zxid, digest: Int64)?
     private var unwritten = ByteWriter()
     private var told = BackupProgress()
-    /// The newest transaction of the backup that the server was last seen to have.
+    /// The newest zxid of the backup that was also found in the server's files during the last scan.
     private var reached = Zxid.zero
     private var hasNotedTime = false
-    /// That of the backup.
+    /// The backup's history id.
     private var history: HistoryID?
 
     private static var writeBytes: Int { 4 << 20 }
-    /// By how much the clocks of servers may be ahead.
+    /// How far ahead of the local clock a server's clock may plausibly be.
     private static var skewMilliseconds: Int64 { 600_000 }
-    /// How often a server without writes costs a new catalog.
+    /// The minimum interval between catalog updates while the server has no writes.
     private static var quietMilliseconds: Int64 { 1_000 }
 
-    /// - Parameter folder: has a catalog, and nobody else writes it.
+    /// - Parameter folder: a backup folder that already has a catalog and has no other writer.
     package init(from source: LiveDataReader<D>, to folder: BackupFolder<D>) throws(StorageError) {
         var folder = folder
         let catalog = try folder.catalog()
@@ -66,15 +67,15 @@ package struct BackupCopier<D: Disk> {
         (self.source, self.folder, self.catalog, published) = (source, folder, catalog, catalog)
     }
 
-    /// What has become durable since the last call, also in rounds that threw.
+    /// Returns the progress that has become durable since the last call, including progress from rounds that threw.
     package mutating func takeProgress() -> BackupProgress {
         defer { told = BackupProgress() }
         return told
     }
 
-    /// Copies what is new. After an error the backup is whole, and another round may follow.
+    /// Copies the new transactions. After an error the backup is still consistent, and the call can be repeated.
     ///
-    /// - Parameter now: taken before the witness was asked.
+    /// - Parameter now: a time that was read before the witness synced with the ensemble.
     package mutating func copy(
         now: WallTime, witness: Witness? = nil, isCancelled: () -> Bool = { false }
     ) throws(StorageError) {
@@ -105,7 +106,8 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    /// Where transactions do not follow each other only the ids tell whether this is the same history, or a restore of it.
+    /// Throws if the server's history is neither the backup's nor a restore of it. Across a gap, only the history ids
+    /// can show this.
     private func refuseOtherHistory(behind end: Zxid) throws(StorageError) {
         guard let history, let theirs = source.history, history != theirs,
             !RestoreOrder.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
@@ -122,8 +124,8 @@ package struct BackupCopier<D: Disk> {
         try state?.replay(part, in: &folder)
     }
 
-    /// Appends transactions for as long as they follow each other.
-    /// - Returns: where and why they do not; `nil` at the end of the server's history.
+    /// Appends the server's transactions for as long as they are consecutive.
+    /// - Returns: the last good zxid and the reason for a break, or `nil` if there was no break.
     private mutating func follow(_ isCancelled: () -> Bool) throws(StorageError) -> (Zxid, StorageError)? {
         guard var state = state.take() else { preconditionFailure("a backup with parts has a state") }
         defer { self.state = state }
@@ -134,7 +136,8 @@ package struct BackupCopier<D: Disk> {
             let end = state.zxid
             guard try follows(next, state) else { return (end, missing(after: end)) }
             do { try state.apply(next, from: source.path) } catch { return (end, error) }
-            // A leader proposes nothing before a quorum has its history.
+            // A transaction of a new epoch proves that all earlier ones are committed, because a leader proposes
+            // nothing until a quorum has its history.
             if next.header.zxid.epoch > end.epoch { catalog.confirm(end) }
             try append(next, leadingTo: state)
             reached = state.zxid
@@ -172,7 +175,8 @@ package struct BackupCopier<D: Disk> {
     }
 
     mutating func addPart(_ state: ReplayedState, since: Int64) throws(StorageError) {
-        // Not the number of a part that is being dropped: the published catalog names its files.
+        // Take the number from the published catalog, which may still refer to the files of a part that is being
+        // dropped.
         var part = BackupPart(
             number: (published.parts.last?.number ?? 0) + 1, start: state.zxid, sinceMilliseconds: since)
         try folder.create(&part, from: TreeSnapshot(state.tree))
@@ -184,7 +188,8 @@ package struct BackupCopier<D: Disk> {
     private mutating func confirm() throws(StorageError) {
         guard let part = catalog.parts.last else { return }
         if source.standsAlone {
-            // A server that was restored cannot speak for the ensemble before it.
+            // A standalone server confirms only transactions that it has itself. After a restore it cannot confirm
+            // those of the former ensemble.
             guard reached >= part.end else { return }
             if part.committed < part.end { try source.makeDurable(through: part.end) }
             catalog.confirm(part.end)
@@ -194,13 +199,15 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    /// A time after the last transaction can be restored only if it is known that nothing happened until then.
+    /// Extends the backup's time range to `now` if it is known to be up to date. A time after the last transaction can
+    /// be restored only if no write happened before that time.
     private mutating func noteTime(_ now: WallTime) {
         guard let part = catalog.parts.last else { return }
         isCurrent =
             source.standsAlone || witness.map { $0.session == provenSession && $0.committed <= part.end } == true
         let isDue = now.milliseconds - (hasNotedTime ? Self.quietMilliseconds : 0) > part.untilMilliseconds
-        // What a wrong clock has noted would pass for up to date until that time has come.
+        // Also overwrite a time far in the future, which came from a wrong clock and would make the backup look current
+        // until then.
         guard isCurrent, isDue || part.untilMilliseconds - Self.skewMilliseconds > now.milliseconds else { return }
         catalog.parts[catalog.parts.count - 1].untilMilliseconds = max(now.milliseconds, part.sinceMilliseconds)
         hasNotedTime = true

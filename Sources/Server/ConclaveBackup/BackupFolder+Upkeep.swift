@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// What needs no server and no tree: how new a backup is, and room on its disk.
+/// Maintenance that needs neither a server nor a tree: checking the age of a backup and freeing disk space.
 extension BackupFolder {
-    /// The newest state that is known to be committed, and the latest time for which a restore makes it.
+    /// Returns the newest zxid that is known to be committed, and the latest time that restores to it.
     ///
     /// Cost: the log of one part is read if it ends with unconfirmed transactions.
     /// - Returns: `nil` if nothing can be restored.
@@ -26,14 +26,15 @@ extension BackupFolder {
         return (part.committed, time)
     }
 
-    /// Frees what it may on a full disk: what a failed round has left, and the parts that end before a time.
+    /// Frees space on a full disk by removing the leftovers of a failed copy and the parts that end before the given
+    /// time.
     ///
-    /// If not even the new catalog fits, the files of those parts go first. A crash then leaves them in the catalog until the
-    /// next call, or the next round with the same time.
+    /// If even the new catalog does not fit, the files of those parts are deleted first. A crash can then leave the
+    /// parts listed in the catalog until the next cleanup.
     /// - Parameter milliseconds: as for ``BackupCatalog/forget(before:)``; `nil` keeps all parts.
     /// - Returns: whether a part was removed.
     package mutating func makeRoom(forgettingBefore milliseconds: Int64?) throws(StorageError) -> Bool {
-        // The failure may have come between the rename of a catalog and its sync.
+        // Sync first, because the failed copy may have renamed a new catalog without making the rename durable.
         try volume.synchronizeDirectory(path)
         let old = try catalog()
         try sweep(keeping: old)

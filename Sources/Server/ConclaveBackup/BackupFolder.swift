@@ -11,8 +11,9 @@ import ConclaveWire
 /// restores/record    see ``RestoreRecord``
 /// ```
 ///
-/// Catalog, history and record are text: `conclave-backup 1`, lines of decimal numbers, and the Adler-32 of all that. Data is synced
-/// before the catalog names it and never rewritten, so a crash at any point leaves the last catalog true.
+/// The catalog, history and record files are text: the line `conclave-backup 1`, lines of decimal numbers, and an
+/// Adler-32 checksum. Data is synced before the catalog refers to it and is never rewritten, so the catalog is valid
+/// after a crash at any point.
 package struct BackupFolder<D: Disk> {
     package let path: String
     var volume: Volume<D>
@@ -28,7 +29,7 @@ package struct BackupFolder<D: Disk> {
     /// The disk as it is now, for tests.
     package var disk: D { volume.disk }
 
-    /// The folder of the record.
+    /// The folder that holds the ``RestoreRecord``.
     package var restoresPath: String { PathText.join(path, "restores") }
 
     package func snapshotPath(_ part: BackupPart) -> String { PathText.join(path, "\(part.number).snapshot") }
@@ -36,8 +37,8 @@ package struct BackupFolder<D: Disk> {
 
     // MARK: Catalog and record
 
-    /// Whether this is a backup already; makes the folder if there is none.
-    /// - Throws: `.layout` if it is no backup and holds other files than `tolerated`.
+    /// Creates the folder if necessary, and returns whether it already contains a backup.
+    /// - Throws: `.layout` if the folder is not a backup and contains files that are not in `tolerated`.
     package mutating func prepare(tolerating tolerated: [String] = []) throws(StorageError) -> Bool {
         if try !volume.exists(path) { try volume.createDurableDirectory(path) }
         let names = try volume.list(path)
@@ -59,7 +60,7 @@ package struct BackupFolder<D: Disk> {
         try volume.publish(Self.encode(catalog.rows), as: Self.catalogName, in: path)
     }
 
-    /// `nil` also if the file is damaged: the next round writes it anew.
+    /// Returns the backup's history id, or `nil` if its file is missing or corrupt. The next copy rewrites the file.
     package mutating func history() throws(StorageError) -> HistoryID? {
         do {
             return try table(PathText.join(path, "history"), columns: 1)?.first.flatMap { HistoryID(rawValue: $0[0]) }
@@ -120,7 +121,7 @@ package struct BackupFolder<D: Disk> {
 
     // MARK: Parts
 
-    /// Writes the snapshot of a new part, reads it back, and makes the part's log. Durable when it returns.
+    /// Durably writes and verifies the snapshot of a new part, and creates the part's empty log.
     package mutating func create(_ part: inout BackupPart, from body: some SnapshotBody) throws(StorageError) {
         part.snapshotBytes = try volume.write(body, to: snapshotPath(part))
         try volume.publish(LogFormat.header, as: "\(part.number).log", in: path)

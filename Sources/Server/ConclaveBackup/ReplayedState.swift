@@ -3,10 +3,10 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// A tree that follows a history and holds it against the digests in it.
+/// A tree that replays transactions and verifies itself against their digests.
 struct ReplayedState {
     private(set) var tree: DataTree
-    /// The newest transaction, unless it came in a snapshot.
+    /// The header of the last replayed transaction, or `nil` if only a snapshot has been loaded.
     private(set) var last: TransactionHeader?
     private let checksDigests: Bool
 
@@ -14,7 +14,7 @@ struct ReplayedState {
 
     static func loader() -> TreeLoader {
         var options = TreeOptions()
-        // Nodes with a time to live would otherwise be taken for those of sessions.
+        // Enable extended types, or TTL nodes would be mistaken for ephemeral nodes.
         options.extendedTypes = true
         return TreeLoader(options: options)
     }
@@ -27,14 +27,14 @@ struct ReplayedState {
         self.checksDigests = checksDigests
     }
 
-    /// The state at the start of a part.
+    /// Loads the snapshot at the start of a backup part.
     init(_ part: BackupPart, in folder: inout BackupFolder<some Disk>, checksDigests: Bool) throws(StorageError) {
         var loader = Self.loader()
         try folder.readSnapshot(of: part, into: &loader)
         try self.init(loader, from: folder.snapshotPath(part), checksDigests: checksDigests)
     }
 
-    /// Applies the transactions of a part that are later than this state, for as long as they are wanted.
+    /// Applies the part's transactions that are later than this state, until `isWanted` returns `false`.
     mutating func replay(
         _ part: BackupPart, in folder: inout BackupFolder<some Disk>,
         while isWanted: (Transaction) -> Bool = { _ in true }
@@ -48,7 +48,7 @@ struct ReplayedState {
         }
     }
 
-    /// - Throws: `.corrupt` if the digests differ. The state is of no use then.
+    /// - Throws: `.corrupt` if the tree's digest differs from the transaction's. The state must then be discarded.
     mutating func apply(_ transaction: Transaction, from file: String) throws(StorageError) {
         var effects = TreeEffects(isRecording: false)
         tree.apply(transaction, effects: &effects)
@@ -58,9 +58,9 @@ struct ReplayedState {
         }
     }
 
-    /// Whether a transaction with this state's zxid is another one than that which led here.
+    /// Returns whether `transaction` has this state's zxid but differs from the transaction that produced this state.
     func contradicts(_ transaction: Transaction) -> Bool {
-        // Apache's server logs some errors under the number of the transaction before.
+        // Ignore errors, because Apache's server logs some of them under the previous transaction's zxid.
         guard transaction.header.zxid == zxid, !transaction.change.isError else { return false }
         if let last, last != transaction.header { return true }
         guard checksDigests, let digest = transaction.digest else { return false }

@@ -3,7 +3,7 @@ import ConclaveReplica
 import ConclaveStorage
 import ConclaveTree
 
-/// Makes past states from a backup. Changes nothing, and may run while the backup grows.
+/// Reconstructs past states from a backup. It modifies nothing and may run while the backup is being extended.
 package struct BackupReader<D: Disk> {
     package let catalog: BackupCatalog
     private var folder: BackupFolder<D>
@@ -16,8 +16,8 @@ package struct BackupReader<D: Disk> {
         self.checksDigests = checksDigests
     }
 
-    /// Replays everything.
-    /// - Returns: how many transactions were read, and the first damage in each part.
+    /// Verifies the backup by replaying all of it.
+    /// - Returns: the number of transactions read, and the first error in each part.
     package mutating func verify() -> (transactions: Int, damage: [StorageError]) {
         var (count, damage) = (0, [StorageError]())
         do { _ = try folder.record() } catch { damage.append(error) }
@@ -33,10 +33,12 @@ package struct BackupReader<D: Disk> {
         return (count, damage)
     }
 
-    /// The state with which servers go on from a moment. The report's record must be durable before they get it.
+    /// Builds the state from which servers start after a restore. The caller must durably store the report's `record`
+    /// before giving the state to any server.
     ///
-    /// Cost: the backup from that moment to its end is read, for the numbers that were given out there.
-    /// - Throws: `.gap` if the backup does not have the moment, or does not know it to be committed.
+    /// Cost: reads the backup from the restore point to its end, to find the sequence numbers and ids that were issued
+    /// later.
+    /// - Throws: `.gap` if the backup does not contain the restore point, or does not know that it is committed.
     package mutating func restore(_ order: RestoreOrder) throws(StorageError) -> (TreeSnapshot, RestoreReport) {
         let (index, state) = try find(order)
         var report = RestoreReport()
@@ -49,7 +51,7 @@ package struct BackupReader<D: Disk> {
         guard report.record.epoch < Int64(Int32.max) - RestoreOrder.epochMargin else {
             throw StorageError(.epochs, file: folder.path, "there are too few epochs left above \(known)")
         }
-        // Not the begin of the epoch: leaders take that for a state which adds nothing to the epoch before.
+        // Use counter 1, because a leader treats counter 0 as the unchanged final state of the previous epoch.
         report.zxid = Zxid(epoch: UInt32(report.record.epoch), counter: 1)
         let numbers = try numbers(from: state, in: index, order, &report)
         var rewriter = RestoreRewriter(state.tree, report)
@@ -76,7 +78,7 @@ package struct BackupReader<D: Disk> {
         guard let index else { throw lacks("the backup does not have this moment") }
         var part = catalog.parts[index]
         var state = try ReplayedState(part, in: &folder, checksDigests: checksDigests)
-        // What lies behind the moment may be damaged, and is not read here.
+        // Stop reading at the restore point, because later entries may be corrupt.
         part.end = zxid ?? part.end
         try state.replay(part, in: &folder) { $0.header.zxid <= part.end && $0.header.timeMilliseconds <= time }
         if let zxid, zxid != state.zxid {

@@ -2,24 +2,27 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// The highest numbers that nodes have given out, from a moment to the end of a backup.
+/// Collects the highest sequence numbers and counter values between a restore point and the end of the backup, so that
+/// a restored ensemble does not issue them again.
 struct HighWaterMarks {
-    /// A node that the moment does not have.
+    /// A node that was created after the restore point.
     struct Latecomer {
         let acl: [ACL]
         let isContainer: Bool
         let hasData: Bool
     }
 
-    /// By parent: its next sequence number.
+    /// The next sequence number of each parent.
     private(set) var sequences: [NodePath: Int32] = [:]
-    /// By node: what looks like a counter in its data.
+    /// The highest value of each node whose data looks like a counter.
     private(set) var counters: [NodePath: Int64] = [:]
     /// Parents of sequential nodes.
     private(set) var numbering: Set<NodePath> = []
-    /// Those of them and of the counters that came later and stayed, with the nodes above them.
+    /// The sequence parents and counter nodes that were created after the restore point and not deleted, with their new
+    /// ancestors.
     private(set) var latecomers: [NodePath: Latecomer] = [:]
-    /// Those of them and of the counters that are containers, and stay because a recipe has pinned them; with the pin's list.
+    /// The sequence parents and counter nodes that are containers kept alive by a recipe's pin child, each with the ACL
+    /// of that child.
     private(set) var pinned: [NodePath: [ACL]] = [:]
     private let moment: DataTree
 
@@ -28,13 +31,14 @@ struct HighWaterMarks {
         noteStart(moment)
     }
 
-    /// Eight bytes big-endian, as `SequentialIDs` keeps them. No text begins with a byte that is zero.
+    /// Decodes a counter as `SequentialIDs` stores it, in eight big-endian bytes. Requiring a leading zero byte rules
+    /// out text.
     static func counter(in data: [UInt8]?) -> Int64? {
         guard let data, data.count == 8, data[0] == 0 else { return nil }
         return data.reduce(0) { $0 << 8 | Int64($1) }
     }
 
-    /// A tree whose past is not known.
+    /// Collects the numbers from all nodes of a tree, at the restore point or after a gap in the backup.
     mutating func noteStart(_ tree: DataTree) {
         var walked = tree
         _ = walked.beginSnapshot()
@@ -44,7 +48,7 @@ struct HighWaterMarks {
             noteName(path)
             guard node.stat.childCreates > 0, let index = tree.find(path) else { return }
             sequences[path] = max(sequences[path] ?? 0, node.stat.childCreates)
-            // Children that are gone may have had numbers.
+            // Children have been deleted, and they may have been sequential.
             if node.stat.childCreates > tree.childCount(of: index) { numbering.insert(path) }
         }
     }
@@ -62,10 +66,12 @@ struct HighWaterMarks {
         }
     }
 
-    /// The tree before a gap, or at the end of the backup.
+    /// Records which sequence parents and counters still exist in `tree`, the state before a gap or at the end of the
+    /// backup.
     mutating func noteEnd(_ tree: DataTree) {
         for path in numbering.union(counters.keys) {
-            // A node that is deleted, or that servers remove by themselves, starts anew also without a restore.
+            // Skip nodes that were deleted or that the server deletes automatically. Their numbering restarts even
+            // without a restore.
             guard let node = tree.find(path) else { continue }
             if tree.storedStat(of: node).owner != 0 {
                 guard let pin = tree.find(path.appending(RecipeMarks.pinName.utf8)) else { continue }

@@ -1,34 +1,36 @@
 import ConclaveCore
 import ConclaveStorage
 
-/// What is to be restored, and how far numbers move on.
+/// The options of a restore: the restore point, and how far epochs, sequence numbers and counters are advanced.
 package struct RestoreOrder: Sendable {
     package enum Moment: Equatable, Sendable {
         case latest
-        /// Directly after this transaction.
+        /// The state directly after this transaction.
         case zxid(Zxid)
-        /// Before the first transaction with a later time; milliseconds since 1970.
+        /// The state before the first transaction that is later than this time, in milliseconds since 1970.
         case time(Int64)
     }
 
-    /// How many elections may have happened that the backup does not know of.
+    /// How far a restore advances the epoch. It allows for this many elections that the backup has not seen.
     package static let epochMargin: Int64 = 10_000
-    /// Ids in blocks are drawn much faster than nodes are made, and have 63 bits.
+    /// The factor by which the margin for id counters exceeds `margin`. Ids are reserved in blocks, much faster than
+    /// nodes are created, and have 63 bits.
     package static let blockFactor: Int64 = 1_000
 
     package var moment = Moment.latest
-    /// Whether transactions count that are not known to be committed.
+    /// Whether the restore may include transactions that are not known to be committed.
     package var takesUnconfirmed = false
-    /// Whether later files that cannot be read are passed over. The numbers in them are then unknown.
+    /// Whether unreadable files after the restore point are skipped. The numbers issued in them are then unknown.
     package var skipsDamage = false
-    /// How many sequence numbers a node may have given out that the backup does not know of.
+    /// How far sequence numbers are advanced, to allow for numbers that were issued but never backed up.
     package var margin: Int64 = 1_000_000
-    /// A token that is known to have been given out.
+    /// A fencing token (zxid) that is known to have been issued. The restored ensemble starts above it.
     package var above = Zxid.zero
-    /// At and below these paths, counters in the data of nodes give out ids.
+    /// The subtrees whose counter nodes issue unique ids and must therefore be advanced.
     package var idPaths: [NodePath] = []
 
-    /// Whether a restore lies between two transactions: nothing else makes the epoch leap by the margin.
+    /// Returns whether a restore happened between two transactions. Only a restore makes the epoch jump by
+    /// `epochMargin`.
     package static func liesBetween(_ earlier: Zxid, and later: Zxid) -> Bool {
         Int64(later.epoch) - Int64(earlier.epoch) >= epochMargin
     }
@@ -36,44 +38,45 @@ package struct RestoreOrder: Sendable {
     package init(to moment: Moment = .latest) { self.moment = moment }
 }
 
-/// What a restore does.
+/// A summary of the changes that a restore makes.
 package struct RestoreReport: Sendable {
     /// The last transaction of the restored history.
     package var moment = Zxid.zero
     package var timeMilliseconds: Int64 = 0
-    /// Of the tree at that moment, before sessions end and numbers move on.
+    /// The tree's digest at the restore point, before sessions are closed and numbers are advanced.
     package var digest: Int64 = 0
-    /// Where the servers go on.
+    /// The zxid from which the restored servers continue.
     package var zxid = Zxid.zero
     package var record = RestoreRecord()
     package var nodes = 0
     package var endedSessions = 0
     package var removedEphemerals = 0
-    /// Nodes that came later and are made, empty, to carry their numbers.
+    /// Nodes created after the restore point, which are recreated without their data to preserve their numbering.
     package var added: [NodePath] = []
-    /// Nodes that came later and are not made, because data would have to be invented: their numbers start anew.
+    /// Nodes created after the restore point that are not recreated, because their data would have to be invented.
+    /// Their numbering restarts.
     package var notAdded: [NodePath] = []
     /// Nodes that have no sequence numbers left.
     package var exhausted: [NodePath] = []
-    /// Counters that move on.
+    /// The counter nodes whose values are advanced.
     package var raisedCounters: [NodePath] = []
-    /// Nodes that look like counters and go back with all other data.
+    /// Nodes that look like counters but are outside `idPaths`, and so are rolled back like all other data.
     package var otherCounters: [NodePath] = []
-    /// What ``RestoreOrder/skipsDamage`` has passed over.
+    /// The errors that were skipped because of ``RestoreOrder/skipsDamage``.
     package var damage: [StorageError] = []
 
     package init() {}
 }
 
-/// What a backup has done since it last told.
+/// The work that a backup has done since its last progress report.
 package struct BackupProgress: Equatable, Sendable {
     package var transactions = 0
     package var snapshots = 0
-    /// The moments between the bounds cannot be restored.
+    /// New gaps in the backup. States between the bounds of a gap cannot be restored.
     package var gaps: [ClosedRange<Zxid>] = []
-    /// What followed the lower bound was never committed, and is dropped.
+    /// Ranges that were dropped from the backup, because the transactions after the lower bound were never committed.
     package var cuts: [ClosedRange<Zxid>] = []
-    /// Damage in the server's files that the backup got past.
+    /// Corruption in the server's files that the backup skipped by starting from a later snapshot.
     package var damage: [StorageError] = []
 
     package init() {}

@@ -4,10 +4,11 @@ import ConclaveStorage
 import ConclaveTree
 import RecipeLayouts
 
-/// Turns a past state into one that servers can go on with. Every change is a transaction with the new zxid, so digest and
-/// quotas stay right.
+/// Turns a past state into one from which servers can safely continue. Every change is applied as a transaction with
+/// the new zxid, so the digest and the quotas stay correct.
 ///
-/// Versions of nodes stay as they were: queues count deliveries with them, and agreements their steps.
+/// Node versions get no safety margin, because recipes give them a meaning: queues count deliveries with them, and
+/// two-phase commits count their steps.
 struct RestoreRewriter {
     private var tree: DataTree
     private var report: RestoreReport
@@ -17,7 +18,7 @@ struct RestoreRewriter {
         self.report = report
     }
 
-    /// A session that came back would hold locks which others have had since.
+    /// Closes all sessions, because a revived session would hold locks that other clients have acquired since.
     mutating func endSessions() {
         (report.endedSessions, report.removedEphemerals) = (tree.sessions.count, tree.ephemeralCount)
         for session in Set(tree.sessions.keys).union(tree.sessionsWithEphemerals).sorted() {
@@ -54,7 +55,7 @@ struct RestoreRewriter {
         where tree.find(path) != nil && !isBuiltIn(path) {
             let next = Int32(clamping: Int64(highest) + margin)
             if next == .max { report.exhausted.append(path) }
-            // Only a create moves the counter.
+            // Only a create advances a parent's sequence counter, so create a temporary child and delete it again.
             var child = path.appending("restore".utf8)
             while tree.find(child) != nil { child = NodePath(utf8: child.utf8 + "-".utf8) }
             create(child, form: .create, acl: .open, parentChildCreates: next)
@@ -63,7 +64,8 @@ struct RestoreRewriter {
     }
 
     mutating func finish() -> (TreeSnapshot, RestoreReport) {
-        // Clients must not be led to the old servers. The new ones fill it from their own files.
+        // Clear `/zookeeper/config`, so that clients are not directed to the old servers. The new servers fill it from
+        // their own configuration.
         tree.installConfiguration([], version: .zero, timeMilliseconds: report.timeMilliseconds)
         tree.beginEpoch(at: report.zxid)
         report.nodes = tree.nodeCount
@@ -72,12 +74,12 @@ struct RestoreRewriter {
 
     private func isBuiltIn(_ path: NodePath) -> Bool { sequence(first: path, next: \.parent).contains("/zookeeper") }
 
-    /// Makes a node that came later, and those above it.
-    /// - Returns: whether it is there now.
+    /// Recreates a node that was created after the restore point, and its missing ancestors.
+    /// - Returns: whether the node now exists.
     private mutating func add(_ path: NodePath, isCounter: Bool, _ numbers: HighWaterMarks) -> Bool {
         var missing: [(NodePath, HighWaterMarks.Latecomer)] = []
         for step in sequence(first: path, next: \.parent) where tree.find(step) == nil {
-            // An empty node in place of one with data would be a value that nobody wrote.
+            // Do not recreate a node that had data, because an empty node would be a value that no client wrote.
             guard let node = numbers.latecomers[step], !node.hasData || isCounter && step == path else {
                 report.notAdded.append(path)
                 return false

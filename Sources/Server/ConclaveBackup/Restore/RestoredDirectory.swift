@@ -2,14 +2,15 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// The data directory of a server that a restore makes. A server finds all of its data or none.
+/// Creates a server's data directory during a restore, so that the server finds either all of the data or none.
 ///
-/// The files are written into a folder beside `version-2`, which is then renamed. A `version-2` that exists may be a link or a
-/// volume, and stays: the files are written into it under other names. The id of the history gets its name first, so that no server
-/// finds the data without it. Then the snapshot does, from which a server makes missing epoch files.
+/// The files are written to a staging folder, which is then renamed to `version-2`. An existing `version-2` may be a
+/// link or a mount point, so it is kept and the files are staged inside it under temporary names. The history id is
+/// renamed first, so that a server never finds the data without it. The snapshot is renamed next, since a server can
+/// derive missing epoch files from it.
 package struct RestoredDirectory: Sendable {
     package let path: String
-    /// `nil` for a standalone server.
+    /// The id to write to `myid`, or `nil` for a standalone server.
     package let serverID: Int64?
 
     package init(_ path: String, serverID: Int64?) {
@@ -19,10 +20,10 @@ package struct RestoredDirectory: Sendable {
 
     private var folder: String { PathText.join(path, FileName.versionDirectory) }
     private var staging: String { PathText.join(path, "restoring") }
-    /// Before the names of files that are staged in `version-2`.
+    /// The prefix of files that are staged inside `version-2`.
     private static let mark = "restoring."
 
-    /// - Throws: `.layout` if it holds data, or belongs to another server.
+    /// - Throws: `.layout` if the directory already holds data or belongs to another server.
     package func checkIsFree(on disk: some Disk) throws(StorageError) {
         var volume = Volume(disk: disk)
         let exists = try volume.exists(folder)
@@ -44,13 +45,13 @@ package struct RestoredDirectory: Sendable {
         }
     }
 
-    /// Makes the directory.
+    /// Durably creates the directory and its missing parents.
     package func create(on disk: some Disk) throws(StorageError) {
         var volume = Volume(disk: disk)
         try volume.createDurableDirectory(path)
     }
 
-    /// Writes everything, in place of what an interrupted restore has left.
+    /// Stages all files for `publish`, replacing any that an interrupted restore left behind.
     package func stage(_ body: some SnapshotBody, as history: HistoryID, on disk: some Disk) throws(StorageError) {
         var volume = Volume(disk: disk)
         let isInPlace = try volume.exists(folder)

@@ -10,26 +10,29 @@ import ConclaveSystem
 /// let decision = try await orders.propose(order, id: "order-17", to: ["stock", "payment"])
 /// ```
 ///
-/// The participants say whether they can commit, then prepare and vote. The decision is one write in the ensemble, made by
-/// whoever votes last, refuses, or finds the time over. Nobody depends on the coordinator once it has proposed.
+/// The participants first say whether they can commit, then prepare and vote. The decision is one write in the
+/// ensemble, made by the client that casts the last vote, refuses, or notices the timeout. The coordinator is not
+/// needed once it has proposed.
 ///
-/// - **Guarantee**: never does one participant commit a change that another aborts. A change is committed only if all have
-///   prepared. A vote after the decision is refused. Who has prepared learns the decision, however long it was away.
-/// - **Time**: whoever can reach the ensemble has a decision at most the change's timeout after it has begun to wait.
+/// - **Guarantee**: no participant commits a change that another aborts. A change is committed only if all participants
+///   have prepared. A vote after the decision is rejected. A participant that has prepared learns the decision, however
+///   long it was away.
+/// - **Time**: a client that can reach the ensemble waits for a decision no longer than the change's timeout.
 /// - **Layout**: `<path>/changes`, `/inboxes` and `/participants`; see <doc:NodeLayouts>.
-/// - **Session loss**: steps that run are cancelled; votes and decisions stay. With an `EnsembleClient` every call goes on.
+/// - **Session loss**: running steps are cancelled, while votes and decisions persist. With an `EnsembleClient`, every
+///   call continues on the next session.
 /// - **Cost**: see `docs/TwoPhaseCommit.md`.
 public struct Agreement<Change: QueueItem>: Sendable {
     private let sessions: any SessionSource
     private let nodes: AgreementNodes
 
-    /// Changes below a path.
+    /// Creates a handle for the agreement at a path.
     ///
     /// - Parameters:
-    ///   - client: whose sessions take part.
-    ///   - path: the node of these changes; for nothing else.
-    ///   - history: so many of the newest changes are remembered at least. Give all clients the same number.
-    ///   - acl: the access control list of the nodes that are created. It must name coordinators and participants.
+    ///   - client: the client that provides the sessions.
+    ///   - path: the agreement's node, which must not be used for anything else.
+    ///   - history: the minimum number of recent changes to remember. Give all clients the same number.
+    ///   - acl: the access control list of new nodes. It must grant access to coordinators and participants.
     public init(_ client: any SessionSource, at path: String, history: Int = 10_000, acl: [ACL] = .clientDefault) {
         sessions = client
         nodes = AgreementNodes(path: path, history: max(1, history), acl: acl)
@@ -37,18 +40,20 @@ public struct Agreement<Change: QueueItem>: Sendable {
 
     // MARK: - Coordinators
 
-    /// Proposes a change and waits for the decision. The participants carry it out after that.
+    /// Proposes a change and waits for the decision. The participants apply the decision afterwards.
     ///
-    /// The same proposal again returns the same decision, as long as the change is remembered. So repeat the call after an
-    /// error whose outcome is unknown. To try an aborted change again, take a new id.
+    /// Repeating a proposal returns the same decision, as long as the change is remembered. So retry the call after an
+    /// error whose outcome is unknown. To try an aborted change again, use a new id.
     ///
     /// - Parameters:
     ///   - change: every participant gets a copy; all copies together must fit into one request.
     ///   - id: the name of this change: not empty, without `/`.
-    ///   - participants: their names, 1 to 100.
-    ///   - timeout: after so long without all votes the change is aborted. A change that was proposed before keeps its own.
-    /// - Throws: `operationTimeout` if no server has answered ten seconds after the timeout, `cancelled` and
-    ///   `sessionExpired`: the change may go on. `nodeExists` if the id is that of another change; `badArguments`.
+    ///   - participants: the names of 1 to 100 participants.
+    ///   - timeout: the change is aborted if votes are still missing after this time. A repeated proposal keeps its
+    ///     original timeout.
+    /// - Throws: `operationTimeout` if no server has replied ten seconds after the timeout, `cancelled` or
+    ///   `sessionExpired`; after these three the change may still commit. `nodeExists` if a different change has this
+    ///   id; `badArguments`.
     public func propose(
         _ change: Change, id: String, to participants: [String], timeout: Duration = .seconds(10)
     ) async throws -> AgreementDecision {
@@ -75,9 +80,9 @@ public struct Agreement<Change: QueueItem>: Sendable {
         }
     }
 
-    // MARK: - Looking on
+    // MARK: - Inspecting
 
-    /// Where a change stands; `nil` if none of this id is remembered.
+    /// Returns the status of a change; `nil` if no change with this id is remembered.
     public func status(of id: String) async throws -> AgreementStatus? {
         do {
             return try await withBallot(id) { ballot, _ throws(ZooKeeperError) in try await ballot.status() }
@@ -86,21 +91,22 @@ public struct Agreement<Change: QueueItem>: Sendable {
         }
     }
 
-    /// The ids of the changes that some participant has not carried out, in the order of their bytes.
+    /// Returns the ids of the changes whose decision some participant has not carried out, sorted bytewise.
     ///
-    /// - Cost: one request, and one for each name of a participant.
+    /// - Cost: one request, plus one for each participant.
     public func unfinished() async throws -> [String] {
         try await sessions.ask { client throws(ZooKeeperError) in try await nodes.unfinished(client) }.keys.sorted()
             .map(\.text)
     }
 
-    /// The names that have served or were proposed to, and have not been forgotten.
+    /// Returns the names of all participants that have run or received a proposal, except those that an operator has
+    /// removed.
     package func participants() async throws -> [String] {
         try await sessions.ask { client throws(ZooKeeperError) in try await client.childrenIfPresent(of: nodes.inboxes)
         }
     }
 
-    /// Who serves under a name, then who stands by.
+    /// Returns the processes that run under a participant's name: first the active one, then the standbys.
     public func processes(of participant: String) async throws -> [Contender] {
         try nodes.check(participant, "the name of a participant")
         return try await Contenders(sessions, at: nodes.lock(participant)).list()
@@ -108,11 +114,14 @@ public struct Agreement<Change: QueueItem>: Sendable {
 
     // MARK: - Operators
 
-    /// Removes a change on whose decision nobody depends, such as one that was proposed to a mistyped name. Its id counts as new.
+    /// Removes a change whose decision no participant needs, such as one proposed to a mistyped name. Its id can then
+    /// be reused.
     ///
-    /// Content if there is no such change. Wait until its coordinator has returned: one that repeats its proposal makes it anew.
+    /// Does nothing if there is no such change. Wait until the change's coordinator has returned, because a retried
+    /// proposal would create the change again.
     ///
-    /// - Throws: `notEmpty` while it is open, or a participant that may have prepared has not carried it out.
+    /// - Throws: `notEmpty` while the change is undecided, or a participant that may have prepared has not carried out
+    ///   the decision.
     public func forget(_ id: String) async throws {
         try nodes.check(id, "the id of a change")
         try await sessions.ask { client throws(ZooKeeperError) in
@@ -120,14 +129,15 @@ public struct Agreement<Change: QueueItem>: Sendable {
         }
     }
 
-    /// Frees a participant of the changes that it has not carried out: for a host that is retired, or a step that can never succeed.
+    /// Releases a participant from the changes that it has not carried out. Use this for a retired host, or for a step
+    /// that can never succeed.
     ///
-    /// Those that are open are aborted. **It never learns the decisions**, unless it is at work on the change already: what it has
-    /// prepared is yours to commit or undo.
+    /// Undecided changes are aborted. **The participant never learns the decisions**, unless it is already working on
+    /// the change, so you must commit or undo what it has prepared.
     ///
     /// - Parameters:
-    ///   - name: that of the participant.
-    ///   - id: only this change; `nil` for all.
+    ///   - name: the participant's name.
+    ///   - id: the only change to release it from; `nil` for all changes.
     public func forget(participant name: String, in id: String? = nil) async throws {
         try nodes.check(name, "the name of a participant")
         if let id { try nodes.check(id, "the id of a change") }
@@ -138,20 +148,21 @@ public struct Agreement<Change: QueueItem>: Sendable {
 
     // MARK: - Participants
 
-    /// Takes part in every change that is proposed to this name, beginning with those from before, until the task is cancelled.
+    /// Takes part in every change proposed to this name, starting with the backlog, until the task is cancelled.
     ///
-    /// Of several processes with one name, one serves and the others stand by. They must share their data.
+    /// If several processes use one name, one is active and the others stand by. They must share their data.
     ///
     /// - Parameters:
-    ///   - name: not empty, without `/`.
-    ///   - participant: does the steps.
-    ///   - identity: what others see of this process, such as a host name.
-    ///   - timeLimit: after so long a step is cancelled, and counts as having thrown when it has returned.
-    ///   - concurrency: how many changes it works on at a time, the oldest first.
-    ///   - retries: the pauses before a `commit` or an `abort` that has thrown is called again.
-    ///   - end: for graceful shutdown. When it returns or throws, the changes that have begun are finished and the call returns.
-    /// - Throws: why the session is over if there is no other; `noAuth`; `badArguments`; what a step has thrown when
-    ///   `retries` are used up.
+    ///   - name: the participant's name, which must not be empty or contain `/`.
+    ///   - participant: the implementation of the steps.
+    ///   - identity: the name under which other clients see this process, such as a host name.
+    ///   - timeLimit: a step that runs longer is cancelled, and counts as failed once it returns.
+    ///   - concurrency: how many changes are processed at a time, oldest first.
+    ///   - retries: the backoff before a failed `commit` or `abort` is called again.
+    ///   - end: triggers a graceful shutdown. When it returns or throws, the changes in progress are finished and the
+    ///     call returns.
+    /// - Throws: the error that ended the session, if no new session follows; `noAuth`; `badArguments`; a step's error
+    ///   once `retries` are used up.
     public func participate(
         as name: String, _ participant: some AgreementParticipant<Change>, identity: String = "",
         timeLimit: Duration? = nil, concurrency: Int = 64,
@@ -160,7 +171,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
         let role = ParticipantRole(
             name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
         ) { step, raw in
-            // The reason would quote the data.
+            // Drop the decoding error, because its message could quote user data.
             guard let value = try? Change(queueBytes: raw.value) else { throw ParticipantRole.Unreadable() }
             let change = ProposedChange(id: raw.id, value: value, token: raw.token)
             switch step {
@@ -174,7 +185,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
         try await Duty.closing(at: end) { try await role.serve(nodes, sessions, closing: $0) }
     }
 
-    /// The same without an identity and a time limit.
+    /// Takes part in every change proposed to this name, with an empty identity and no time limit for steps.
     @_disfavoredOverload
     public func participate(
         as name: String, _ participant: some AgreementParticipant<Change>, concurrency: Int = 64,
@@ -184,7 +195,8 @@ public struct Agreement<Change: QueueItem>: Sendable {
             as: name, participant, identity: "", concurrency: concurrency, retries: retries, until: end)
     }
 
-    /// Works with the newest state of a change, through lost connections and sessions.
+    /// Syncs, so that `body` sees the latest state of the change, and runs `body`. Retries after lost connections and
+    /// sessions.
     private func withBallot<R: Sendable>(
         _ id: String, by deadline: Deadline = .never,
         _ body: @escaping @Sendable (Ballot, Attempt) async throws(ZooKeeperError) -> R

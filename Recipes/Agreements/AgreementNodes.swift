@@ -2,12 +2,12 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Where the nodes of an agreement are.
+/// The paths and settings of an agreement's nodes.
 struct AgreementNodes: Sendable {
     static let recipe = "agreement"
 
     let path: String
-    /// How many changes stay.
+    /// The number of recent changes that pruning keeps.
     let history: Int
     let acl: [ACL]
 
@@ -17,7 +17,8 @@ struct AgreementNodes: Sendable {
     func change(_ id: String) -> String { NodePath.text(of: id, below: changes) }
     func vote(of name: String, on id: String) -> String { NodePath.text(of: name, below: change(id)) }
     func inbox(_ name: String) -> String { NodePath.text(of: name, below: inboxes) }
-    /// Has the change itself, and is there until the participant has carried the decision out.
+    /// Returns the path of a change's entry in a participant's inbox. The entry holds the payload, and exists until the
+    /// participant has carried out the decision.
     func entry(of name: String, for id: String) -> String { NodePath.text(of: id, below: inbox(name)) }
     func lock(_ name: String) -> String {
         NodePath.text(of: name, below: AgreementChild.participants.path(below: path))
@@ -32,7 +33,7 @@ struct AgreementNodes: Sendable {
             message: "\(what) must be the name of a node, without /: not \"\(name.visible())\"")
     }
 
-    /// Who has not carried out which change, by its id.
+    /// Returns, for each change id, the participants that have not carried out that change's decision.
     func unfinished(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> [NodeName: [String]] {
         var names: [NodeName: [String]] = [:]
         for name in try await client.childrenIfPresent(of: inboxes) {
@@ -44,12 +45,12 @@ struct AgreementNodes: Sendable {
     }
 }
 
-/// The node of a change. Its version is 0 while participants are asked, and grows by one with each phase.
+/// The data of a change's node. The node's version is 0 in the `asking` phase, and grows by one with each phase.
 package struct ChangeRecord: NodeRecord {
     package let participants: [String]
-    /// In milliseconds.
+    /// The time allowed for reaching a decision, in milliseconds.
     let timeout: Int64
-    /// CRC-32 of the change: tells a repeated proposal from another one with the same id.
+    /// The CRC-32 of the payload, which distinguishes a repeated proposal from a different one with the same id.
     let checksum: UInt32
     package var phase = AgreementStatus.Phase.asking
     var reason: String?

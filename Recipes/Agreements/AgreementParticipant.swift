@@ -1,43 +1,43 @@
-/// A service that changes its own data together with others; see ``Agreement``.
+/// A service that changes its own data atomically with other services; see ``Agreement``.
 ///
-/// The steps of one change come one after the other. Those of different changes may run at the same time.
+/// The steps of one change run sequentially. Steps of different changes may run concurrently.
 public protocol AgreementParticipant<Change>: Sendable {
-    /// What is proposed. It is kept as the items of a queue are.
+    /// The type of a proposed change. It is encoded in the same way as a queue item.
     associatedtype Change: QueueItem
 
     /// Throws if the change cannot be made. Reserves nothing and promises nothing. By default every change can be made.
     func canCommit(_ change: ProposedChange<Change>) async throws
 
-    /// Makes **durable** all that is needed to commit and to abort, under the change's id; or throws, which aborts it.
+    /// Stores **durably**, under the change's id, everything needed to commit or abort. Throwing aborts the change.
     ///
-    /// To return is to vote yes: from then on the service must be able to do either, also after a crash, and must not choose
-    /// by itself. Called at most once for a change, and cancelled when the change is aborted.
+    /// Returning votes yes. From then on the service must be able to commit or abort, even after a crash, and must wait
+    /// for the decision. This method is called at most once for a change, and is cancelled when the change is aborted.
     func prepare(_ change: ProposedChange<Change>) async throws
 
-    /// Carries the change out, durably. Called until it has returned, and perhaps again after a crash.
+    /// Applies the change durably. It is retried until it succeeds, and may be called again after a crash.
     func commit(_ change: ProposedChange<Change>) async throws
 
-    /// Undoes whatever `prepare` has done, which may be a part or nothing. Called until it has returned, and perhaps again; it is
-    /// not repeated after an error if nobody was asked to prepare.
+    /// Undoes the work of `prepare`, which may have run partly or not at all. It is retried until it succeeds, and may
+    /// be called again after that. It is not retried if the change was aborted before the prepare phase.
     func abort(_ change: ProposedChange<Change>) async throws
 }
 
 extension AgreementParticipant {
-    /// Every change can be made.
+    /// Accepts every change.
     public func canCommit(_ change: ProposedChange<Change>) async throws {}
 }
 
 /// A change as a participant sees it.
 public struct ProposedChange<Value: Sendable>: Sendable {
-    /// What the coordinator has named it.
+    /// The id that the coordinator gave the change.
     public let id: String
-    /// What is to be done.
+    /// The payload that the coordinator proposed.
     public let value: Value
-    /// Above the token of every process that has served under this participant's name before. Storage that checks it
-    /// refuses a late `prepare` of a process that has paused.
+    /// A fencing token greater than the token of every earlier process with this participant's name. Storage that
+    /// checks it rejects a late `prepare` from a process that was paused.
     public let token: FencingToken
 
-    /// Makes one, for tests of a participant.
+    /// Creates a change, for testing a participant.
     public init(id: String, value: Value, token: FencingToken) {
         self.id = id
         self.value = value
@@ -45,38 +45,38 @@ public struct ProposedChange<Value: Sendable>: Sendable {
     }
 }
 
-/// What was decided about a change. It never changes.
+/// The final decision about a change.
 public enum AgreementDecision: Hashable, Sendable {
-    /// All have prepared, and each carries it out.
+    /// All participants have prepared, and each one applies the change.
     case committed
-    /// Nobody carries it out. The reason is a sentence for people.
+    /// No participant applies the change. The reason is a human-readable sentence.
     case aborted(reason: String)
 }
 
-/// Where a change stands.
+/// The current status of a change.
 public struct AgreementStatus: Hashable, Sendable {
-    /// How far a change has come.
+    /// A phase of the commit protocol.
     public enum Phase: String, Hashable, Sendable, Codable {
         /// The participants say whether they can commit.
         case asking
-        /// All can; they prepare and vote.
+        /// All participants can commit, and now prepare and vote.
         case preparing
-        /// Decided: all carry it out.
+        /// The decision is to commit: every participant applies the change.
         case committed
-        /// Decided: nobody does.
+        /// The decision is to abort: no participant applies the change.
         case aborted
     }
 
-    /// What the coordinator has named the change.
+    /// The id that the coordinator gave the change.
     public let id: String
-    /// How far it has come.
+    /// The phase that the change has reached.
     public let phase: Phase
-    /// `nil` while it is open.
+    /// The decision; `nil` while the change is undecided.
     public let decision: AgreementDecision?
-    /// All who take part.
+    /// The names of all participants.
     public let participants: [String]
-    /// Who has not voted in this phase; after the decision, who has not carried it out.
+    /// The participants that have not voted in this phase or, after the decision, have not carried the decision out.
     public let waitingFor: [String]
-    /// When it was proposed, in milliseconds since 1970 by the ensemble's clock.
+    /// When the change was proposed, in milliseconds since 1970 by the ensemble's clock.
     public let proposedMilliseconds: Int64
 }

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The requests about one change: to read it, to vote, to decide.
+/// Reads one change, votes on it and decides it.
 ///
-/// Every write names the version of the change's node that it has read. That makes the first decision the only one, refuses
-/// late votes, and lets each of these functions be repeated after a lost connection.
+/// Every write is conditional on the version of the change's node that was read. That makes the first decision final,
+/// rejects late votes, and makes each method safe to retry after a lost connection.
 struct Ballot: Sendable {
-    /// The node of the change as it was read.
+    /// A decoded snapshot of the change's node.
     struct Reading: Sendable {
         let record: ChangeRecord
         let stat: Stat
@@ -18,7 +18,7 @@ struct Ballot: Sendable {
 
         /// What was left of the timeout when this phase began, by the ensemble's clock.
         var timeLeft: Duration { .milliseconds(record.timeout - max(0, stat.mtime - stat.ctime)) }
-        /// Nobody was asked to prepare, so nobody depends on the decision.
+        /// Whether the change was aborted before the prepare phase, so that no participant depends on the decision.
         var isAbortedEarly: Bool { record.phase == .aborted && stat.version == 1 }
     }
 
@@ -38,20 +38,21 @@ struct Ballot: Sendable {
 
     // MARK: Writing
 
-    /// Votes yes in the phase that was read, unless that is over.
+    /// Votes yes in the phase that `reading` shows, unless that phase has ended, and then counts the votes.
     func vote(in reading: Reading, as name: String, _ hold: Hold) async throws(ZooKeeperError) {
         do {
             _ = try await hold.guarded([
                 .check(path, version: reading.stat.version), .create(nodes.vote(of: name, on: id), [], acl: nodes.acl),
             ])
         } catch {
-            // Too late, or cast before.
+            // Ignore the error if the phase has ended or this vote already exists.
             guard error.code == .badVersion || error.code == .nodeExists else { throw error }
         }
         try await count(hold)
     }
 
-    /// Begins the next phase if all have voted. The same transaction deletes the votes, so it fails without one of them.
+    /// Starts the next phase if all participants have voted. The same transaction deletes the votes, so it fails if one
+    /// is missing.
     func count(_ hold: Hold) async throws(ZooKeeperError) {
         let reading = try await read()
         var record = reading.record
@@ -61,14 +62,14 @@ struct Ballot: Sendable {
         do {
             _ = try await hold.guarded([.setData(path, record.bytes, version: reading.stat.version)] + votes)
         } catch {
-            // Somebody else was first.
+            // `badVersion` means that another client has already ended this phase.
             guard error.code == .badVersion else { throw error }
         }
     }
 
     /// Aborts the change unless it is decided.
     ///
-    /// - Parameter reason: `nil` if the time is over.
+    /// - Parameter reason: the reason to record; `nil` for a timeout, whose reason names the late participants.
     @discardableResult
     func abort(because reason: String?) async throws(ZooKeeperError) -> AgreementDecision {
         var reading = try await read()
@@ -95,17 +96,18 @@ struct Ballot: Sendable {
         let verb = record.phase == .asking ? "answer" : "prepare"
         let what = late.isEmpty ? "it was not decided" : "\(late.joined(separator: ", ")) did not \(verb)"
         var reason = "\(what) within \(record.timeout) ms"
-        // It is only a remark: a change is aborted on time without it.
+        // This detail is only diagnostic, so a failure to read it must not hold up the abort.
         if record.phase == .asking, let name = late.first, let step = try? await stuckStep(of: name, before: reading) {
             reason += "; \(name) has not finished \(step)"
         }
         return reason
     }
 
-    /// The step that a participant which serves owes to the oldest change before this one.
+    /// Describes the oldest earlier change that a running participant has not finished; `nil` if none is found.
     private func stuckStep(of name: String, before reading: Reading) async throws(ZooKeeperError) -> String? {
         let ids = try await client.children(of: nodes.inbox(name)).names.filter { !$0.isSameNode(as: id) }
-        // In a long inbox the participant is behind, and each change that times out would read all of it.
+        // Skip a long inbox. Its participant is simply behind, and every change that times out would read all its
+        // entries.
         guard (1...RecipeLimits.readBatch.value).contains(ids.count),
             try await !client.childrenIfPresent(of: nodes.lock(name)).isEmpty
         else { return nil }
@@ -129,11 +131,11 @@ struct Ballot: Sendable {
 
     // MARK: Waiting
 
-    /// Waits for the decision through lost connections, and aborts the change when its time is over.
+    /// Waits for the decision, surviving lost connections, and aborts the change when it times out.
     ///
     /// - Parameters:
-    ///   - end: when it is over at the latest.
-    ///   - isOpen: hears of each phase that still has time.
+    ///   - end: the latest time at which to abort, even if the change's own timeout has not elapsed.
+    ///   - isOpen: called with each reading of the change that is undecided and has not timed out.
     func decision(
         by end: Instant = .distantFuture, in attempt: Attempt? = nil, isOpen: (Reading) -> Void = { _ in }
     ) async throws(ZooKeeperError) -> (AgreementDecision, Reading) {
@@ -144,7 +146,8 @@ struct Ballot: Sendable {
                 let reading =
                     needsWatch ? try Reading(try await attempt.watchData(at: path), at: path) : try await read()
                 if let decision = reading.record.decision { return (decision, reading) }
-                // Only a decision follows the second phase, and nothing follows a decision.
+                // After the prepare phase the next write is the final decision, so reading that write needs no new
+                // watch.
                 needsWatch = reading.record.phase == .asking
                 let now = client.runtime.now
                 end = min(end, now.advanced(by: reading.timeLeft))

@@ -1,23 +1,25 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Removes changes if nobody depends on their decisions any more: the oldest beyond the history, and what operators name.
+/// Removes changes whose decisions no participant needs any more: old changes beyond the history limit, and changes
+/// that an operator selects.
 struct HistoryPruner: Sendable {
     let nodes: AgreementNodes
     let client: ZooKeeperClient
 
-    /// Does it about once while a tenth of the history is proposed, so that each change pays for a dozen nodes read.
+    /// Prunes at random, on average once for every `history / 10` changes, so that the amortised cost is about a dozen
+    /// node reads for each change.
     ///
-    /// - Parameter callers: how many call this for one change.
+    /// - Parameter callers: how many clients call this method for one change.
     func nowAndThen(among callers: Int) async {
         guard client.runtime.random() <= UInt64.max / UInt64(callers) / UInt64(max(1, nodes.history / 10)) else {
             return
         }
-        // Fails if somebody else does the same, or the connection is lost. The next one goes on.
+        // Pruning fails if another client prunes concurrently or the connection is lost. A later run finishes the work.
         try? await run()
     }
 
-    /// Removes one change now. Can be repeated.
+    /// Removes one change now. Safe to retry.
     func forget(_ id: String) async throws(ZooKeeperError) {
         let ballot = Ballot(nodes, id, client)
         try await client.sync(nodes.path)
@@ -39,20 +41,21 @@ struct HistoryPruner: Sendable {
                 try await client.transaction(try await removal(id, reading, unfinishedBy: names))
                 return
             } catch {
-                // A participant has finished meanwhile.
+                // `noNode` means that a participant has deleted its inbox entry meanwhile, so read the change again.
                 guard error.code == .noNode, round < RecipeLimits.attempts.value else { throw error }
             }
         }
     }
 
-    /// Empties a participant's inbox, or takes one change out of it. Can be repeated.
+    /// Empties a participant's inbox, or removes one change from it. Safe to retry.
     func forget(participant name: String, in only: String?) async throws(ZooKeeperError) {
         try await client.sync(nodes.path)
         for id in try await client.childrenIfPresent(of: nodes.inbox(name)) where only?.isSameNode(as: id) ?? true {
             do {
                 try await Ballot(nodes, id, client).abort(because: "\(name) was forgotten")
             } catch {
-                // An entry whose change is gone or damaged is what its participant has set aside.
+                // If the change's node is missing or corrupt, the participant has skipped the entry. Delete the entry
+                // anyway.
                 guard error.code == .noNode || error.code == .dataInconsistency else { throw error }
             }
             try await client.deleteIfPresent(nodes.entry(of: name, for: id))
@@ -61,7 +64,7 @@ struct HistoryPruner: Sendable {
         do {
             try await client.deleteIfPresent(nodes.inbox(name))
         } catch {
-            // Something new has been proposed to it.
+            // Keep the inbox if a new change has been proposed to the participant meanwhile.
             guard error.code == .notEmpty else { throw error }
         }
     }
@@ -78,9 +81,9 @@ struct HistoryPruner: Sendable {
         let unfinished = try await nodes.unfinished(client)
         var batch: [WriteOperation] = []
         for (id, node) in changes.dropLast(nodes.history) {
-            // Its coordinator may still ask for it.
+            // Allow a grace period after the timeout, during which the coordinator may still ask for the decision.
             let age = now - node.stat.ctime - 2 * RecipeLimits.lateDecision.wholeMilliseconds
-            // What is no change is not removed.
+            // A node that cannot be decoded as a change is left alone.
             guard age > 0, let reading = try? Ballot.Reading(node, at: id), age > reading.record.timeout else {
                 continue
             }

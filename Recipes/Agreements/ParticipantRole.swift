@@ -2,13 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// A participant that serves: it follows its inbox, and begins a ``Participation`` for each change in it.
+/// Runs a participant: watches its inbox, and starts a ``Participation`` for each change in it.
 struct ParticipantRole: Sendable {
     enum Step: String, Sendable {
         case canCommit, prepare, commit, abort
     }
 
-    /// The bytes of a change are not of the participant's type.
+    /// The error for a payload that cannot be decoded as the participant's change type.
     struct Unreadable: Error, CustomStringConvertible {
         var description: String { "the change is not of the type that it expects" }
     }
@@ -62,13 +62,14 @@ struct ParticipantRole: Sendable {
                 }
                 running -= 1
                 if end != .setAside { begun.remove(id) }
-                // Its id may have been proposed anew meanwhile, and been passed over.
+                // The id may have been proposed again and been skipped as already begun, so list the inbox again.
                 if end == .forgotten { isStale = true }
             }
         }
     }
 
-    /// The new changes, the oldest last. All participants take them in the same order, so none waits for another in a circle.
+    /// Watches the inbox and returns its new changes, oldest last. All participants process changes in the same order,
+    /// so they cannot deadlock.
     private func look(
         _ nodes: AgreementNodes, _ hold: Hold, without begun: Set<NodeName>
     ) async throws -> ([Participation], Watch) {

@@ -2,13 +2,14 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// One participant's part in one change: it votes while it waits for the decision, and then carries that out.
+/// One participant's work on one change: it votes while it waits for the decision, and then carries out the decision.
 struct Participation: Sendable {
     enum End: Sendable {
         case carriedOut
-        /// Its entry has gone from the inbox.
+        /// The change's entry has disappeared from the participant's inbox.
         case forgotten
-        /// The node of the change is missing or cannot be read, and the decision is never guessed. It stays in the inbox.
+        /// The change's node is missing or unreadable. The participant never guesses a decision, so the entry stays in
+        /// the inbox.
         case setAside
     }
 
@@ -16,14 +17,17 @@ struct Participation: Sendable {
     let nodes: AgreementNodes
     let hold: Hold
     let id: String
-    /// The node in the inbox.
+    /// The change's entry in the participant's inbox, which holds the payload.
     let entry: NodeData
 
     private var client: ZooKeeperClient { hold.client }
     private var ballot: Ballot { Ballot(nodes, id, client) }
     private var entryPath: String { nodes.entry(of: role.name, for: id) }
 
-    /// - Parameter isFresh: whether the entry has just been read. One that has waited for its turn may have been forgotten.
+    /// Votes, carries out the decision, and deletes the inbox entry.
+    ///
+    /// - Parameter isFresh: whether the entry has just been read. An entry read earlier may have been removed since,
+    ///   and is checked first.
     func run(isFresh: Bool) async throws -> End {
         if !isFresh, try await isForgotten() { return .forgotten }
         let attempt = Attempt(client, nodes.path)
@@ -31,7 +35,8 @@ struct Participation: Sendable {
         do {
             reading = try await decide()
         } catch let error as ZooKeeperError where [.noNode, .noAuth, .dataInconsistency].contains(error.code) {
-            // Both go together when a change is forgotten that nobody has prepared.
+            // Removing a change that was aborted before the prepare phase deletes its node and its inbox entries
+            // together.
             if try await isForgotten() { return .forgotten }
             tell("its decision cannot be known: \(error)")
             return .setAside
@@ -43,7 +48,7 @@ struct Participation: Sendable {
                 try await hold.guarded([.check(ballot.path, version: reading.stat.version), .delete(entryPath)])
             }
         } catch {
-            // Deleted by a request whose answer was lost, or forgotten.
+            // The entry is already gone: a request whose reply was lost has deleted it, or the change was removed.
             guard error.code == .noNode || error.code == .badVersion else { throw error }
             end = .forgotten
         }
@@ -57,9 +62,9 @@ struct Participation: Sendable {
         }
     }
 
-    // MARK: Until the decision
+    // MARK: Voting
 
-    /// Returns when there is a decision and no step runs any more.
+    /// Votes, and returns once the change is decided and none of the participant's steps is still running.
     private func decide() async throws -> Ballot.Reading {
         let (first, preparing) = (OneShot<Ballot.Reading>(), OneShot<Ballot.Reading>())
         return try await withThrowingTaskGroup(of: Void.self) { group in
@@ -67,7 +72,7 @@ struct Participation: Sendable {
                 do {
                     try await vote(try await first.wait(), preparing)
                 } catch {
-                    // The timeout ends the change.
+                    // Only report the error. Without this vote the change times out and is aborted.
                     if !Task.isCancelled, hold.isHeld { tell("\(role.name) cannot vote: \(error)") }
                 }
             }
@@ -90,7 +95,7 @@ struct Participation: Sendable {
         _ = try await vote(after: .prepare, in: try await preparing.wait())
     }
 
-    /// - Returns: whether the vote was yes.
+    /// Runs a step and votes yes, or aborts the change if the step throws. Returns whether the vote was yes.
     private func vote(after step: ParticipantRole.Step, in reading: Ballot.Reading) async throws -> Bool {
         let attempt = Attempt(client, nodes.path)
         do {
@@ -107,7 +112,8 @@ struct Participation: Sendable {
         return true
     }
 
-    /// An earlier process of this name was asked to prepare. Its vote stands; without one nobody knows how far it came.
+    /// Resumes a change that an earlier process with this name was asked to prepare. If that process voted, its vote
+    /// stands. Otherwise its progress is unknown, and the change is aborted.
     private func takeOver() async throws {
         try await Attempt(client, nodes.path).repeating { () throws(ZooKeeperError) in
             if try await client.exists(nodes.vote(of: role.name, on: id)) != nil { return try await ballot.count(hold) }
@@ -115,9 +121,10 @@ struct Participation: Sendable {
         }
     }
 
-    // MARK: After it
+    // MARK: Carrying out the decision
 
-    /// - Returns: `false` if an operator has freed the participant of it.
+    /// Runs `commit` or `abort` with retries. Returns `false` if an operator has meanwhile released the participant
+    /// from the change.
     private func carryOut(_ reading: Ballot.Reading) async throws -> Bool {
         let step: ParticipantRole.Step = reading.record.phase == .committed ? .commit : .abort
         for failures in 1... {
@@ -129,7 +136,7 @@ struct Participation: Sendable {
             } catch {
                 guard !Task.isCancelled, hold.isLive else { throw error }
                 tell("\(step.rawValue) of \(role.name), attempt \(failures): \(error)")
-                // Nobody has prepared, so there is nothing to undo, and later changes need not wait for it.
+                // No participant has prepared, so there is nothing to undo, and retries would only delay later changes.
                 if reading.isAbortedEarly { break }
                 guard let pause = role.retries.pause(after: failures) else { throw error }
                 try await client.runtime.sleep(for: pause)

@@ -2,7 +2,8 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// The coordinator's part: one transaction that hands the change to all participants, then only waiting.
+/// The coordinator's side of an agreement. It delivers the change to all participants in one transaction, and then
+/// waits for the decision.
 struct Proposing: Sendable {
     private let nodes: AgreementNodes
     private let id: String
@@ -35,7 +36,8 @@ struct Proposing: Sendable {
         let runtime = sessions.runtime
         let start = runtime.now
         let end = start.advanced(byMilliseconds: record.timeout)
-        // A change that was proposed before keeps its timeout.
+        // The deadline computed from the stored timeout. It can differ from `end`, because a repeated proposal keeps
+        // its original timeout.
         let ownEnd = OneShot<Instant>()
         let result = await Scope.run {
             try await Attempt.run(sessions, at: path, acl: nodes.acl, afterLoss: .beginsAnew) {
@@ -45,14 +47,15 @@ struct Proposing: Sendable {
                 let end = start.advanced(byMilliseconds: timeout)
                 ownEnd.fire(end)
                 let (decision, reading) = try await Ballot(nodes, id, attempt.client).decision(by: end)
-                // It may be that no participant is there to do it.
+                // Participants normally prune the history, but after an early abort none of them may be running.
                 if reading.isAbortedEarly {
                     await HistoryPruner(nodes: nodes, client: attempt.client).nowAndThen(among: 1)
                 }
                 return decision
             }
         } until: { () async throws(CancellationError) in
-            // One after the other: a process that has paused gets its time to ask too.
+            // Sleep twice instead of once, so that a process paused past `end` still gets the full grace period to read
+            // the decision.
             try await runtime.sleep(until: end)
             try await runtime.sleep(for: RecipeLimits.lateDecision)
             guard let later = ownEnd.value, later > end else { return true }
@@ -69,12 +72,13 @@ struct Proposing: Sendable {
             .operationTimeout, path: path, message: "no server answered in time: the outcome of the change is unknown")
     }
 
-    /// Content if this very change is there already.
+    /// Creates the change and its inbox entries. Also succeeds if an identical change exists.
     ///
-    /// - Returns: its timeout in milliseconds.
+    /// - Returns: the stored change's timeout, in milliseconds.
     private func publish(_ attempt: Attempt, _ end: Instant) async throws(ZooKeeperError) -> Int64 {
         let client = attempt.client
-        // So late an earlier try may have been performed, carried out and forgotten: it must not be made again.
+        // After the grace period, an earlier try may already have been applied, carried out and pruned, so the change
+        // must not be created again.
         guard client.runtime.now < end.advanced(by: RecipeLimits.lateDecision) else {
             try await client.sync(nodes.path)
             guard try await client.exists(path) != nil else { throw ZooKeeperError(.cancelled, path: path) }

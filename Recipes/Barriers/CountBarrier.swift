@@ -1,20 +1,20 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A barrier that opens when enough members have come. Then the next round begins.
+/// A reusable barrier that opens when enough members have arrived, and then begins its next round.
 ///
 /// ```swift
 /// let start = CountBarrier(client, at: "/barriers/start", count: 8)
 /// try await start.pass()                                   // returns when eight have come
 /// ```
 ///
-/// - **Guarantee**: `pass` returns after a moment at which `count` members of its round were there together. A member
-///   belongs to one round; a round opens once.
-/// - **Layout**: `<path>` says how many must come, its version is the round; `<path>/<round>-<id>` ephemeral for each
-///   member.
+/// - **Guarantee**: `pass` returns only after `count` members of its round were present at the same time. A member
+///   belongs to one round, and a round opens once.
+/// - **Layout**: `<path>` holds the required count, and its version is the round number. Each member has an ephemeral
+///   node `<path>/<round>-<id>`.
 /// - **Broken barriers**: a member that dies, gives up or is cancelled before the round opens does not count. With
-///   `breaks`, which all members must use, it breaks the round, however short its stay: all who wait throw
-///   `barrierBroken`. The next round is not affected.
+///   `breaks`, which all members must then set, such a member breaks the round, however briefly it was present, and all
+///   waiters throw `barrierBroken`. The next round is not affected.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
 /// - **Cost**: see `docs/Barriers.md`.
@@ -27,15 +27,15 @@ public struct CountBarrier: Sendable {
     private let identity: String
     private let acl: [ACL]
 
-    /// A barrier at a path, which is created when the first member comes.
+    /// Creates a handle for the barrier at a path. The first member to arrive creates the barrier's node.
     ///
     /// - Parameters:
     ///   - client: the session of the member.
-    ///   - path: the node; for nothing else.
-    ///   - count: how many must come, at least 1; `nil` if the node exists and says so.
-    ///   - breaks: whether a member that goes before all are there breaks the round for the others.
+    ///   - path: the barrier's node, which must not be used for anything else.
+    ///   - count: how many members must arrive, at least 1; `nil` to use the count stored in an existing barrier.
+    ///   - breaks: whether a member that leaves before all have arrived breaks the round for the others.
     ///   - identity: the data of the member's node, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, count: Int? = nil, breaks: Bool = false, identity: String = "",
         acl: [ACL] = .clientDefault
@@ -48,11 +48,12 @@ public struct CountBarrier: Sendable {
         self.acl = acl
     }
 
-    /// Comes and waits until enough have come.
+    /// Joins the current round and waits until enough members have arrived.
     ///
     /// - Returns: the number of the round.
-    /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or what a request threw;
-    ///   `badArguments` if the barrier is for another number, `noNode` if none was given and there is no barrier.
+    /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request;
+    ///   `badArguments` if the barrier has a different count; `noNode` if no count was given and the barrier does not
+    ///   exist.
     @discardableResult
     public func pass(timeout: Duration? = nil) async throws(ZooKeeperError) -> Int32 {
         let id = AttemptID(drawnBy: sessions).text
@@ -63,7 +64,8 @@ public struct CountBarrier: Sendable {
         }
     }
 
-    /// How many wait, and for how many; `nil` if there is no barrier. Two requests.
+    /// Returns how many members are waiting and how many are required; `nil` if the barrier does not exist. Costs two
+    /// requests.
     public func waiting() async throws(ZooKeeperError) -> (waiting: Int, count: Int)? {
         do throws(ZooKeeperError) {
             let (node, names) = try await sessions.ask { client throws(ZooKeeperError) in
@@ -78,15 +80,16 @@ public struct CountBarrier: Sendable {
 
     // MARK: - Passing
 
-    /// Who is in a round.
+    /// A round's number, and the tracker of that round's members.
     private typealias Members = (round: Int32, list: RollCall)
 
-    /// Comes to the round that the node is in, and waits until that is over.
+    /// Joins the current round and waits until it ends.
     ///
-    /// The node's version is the round, so a member belongs to exactly one, and the one write that opens it cannot come
-    /// twice. A round that is broken is written down and ends in the same way.
+    /// The version of the barrier's node is the round number, so a member belongs to exactly one round, and the
+    /// conditional write that opens a round succeeds only once. A broken round ends with the same write, which also
+    /// records it as broken.
     private func pass(as id: String, _ attempt: Attempt) async throws(ZooKeeperError) -> Int32 {
-        // Once the own node is among them.
+        // Set once this member's node has been created in a round.
         var joined: Members?
         do throws(ZooKeeperError) {
             while true {
@@ -117,7 +120,7 @@ public struct CountBarrier: Sendable {
                     return round
                 } catch {
                     switch error.code {
-                    // The round is over.
+                    // Another member has ended the round, so read the barrier again.
                     case .badVersion: continue
                     case .noNode where joined == nil: try await make(attempt)
                     default: try await attempt.recover(from: error)
@@ -150,10 +153,12 @@ public struct CountBarrier: Sendable {
         return value
     }
 
-    /// The node with a watch, and for a newcomer who is there.
+    /// Reads and watches the barrier's node. With `listing`, for a member that has not joined yet, also lists its
+    /// children.
     private func look(listing: Bool, _ attempt: Attempt) async throws(ZooKeeperError) -> (NodeData, Children?) {
         var pipeline = Pipeline(attempt.client)
-        // A server that is behind would tell of losses that are those of an earlier round.
+        // Sync first. With a lagging server's listing, departures from an earlier round would appear to break this
+        // round.
         let sync = listing && breaks ? pipeline.sync(path) : nil
         let data = pipeline.watchData(at: path)
         let names = listing ? pipeline.names(below: path) : nil
@@ -166,7 +171,8 @@ public struct CountBarrier: Sendable {
 
     private func rollCall(as id: String, in round: Int32, of count: Int, _ before: Children) -> RollCall {
         let prefix = "\(round)-"
-        // Members of earlier rounds go when they like. All there are of them are here, as none can be made any more.
+        // Members of earlier rounds may leave at any time without breaking this round. The listing has all of them,
+        // because a finished round cannot be joined.
         let departures =
             breaks ? DepartureCount(before, leaving: Set(names: before.names.filter { !$0.hasPrefix(prefix) })) : nil
         return RollCall(of: count, at: path, as: prefix + id, prefix: prefix, breaks: breaks, departures)
@@ -174,15 +180,15 @@ public struct CountBarrier: Sendable {
 
     /// What a member knows when it has joined.
     private enum Arrival {
-        /// Too few are there.
+        /// Too few members are present to open the round.
         case early
         case mayBeLast
-        /// Its transaction has opened the round.
+        /// The member's joining transaction has also opened the round.
         case opened
     }
 
-    /// Puts the own node into a round; throws `badVersion` if that is over. If only this member was missing, the same transaction
-    /// checks that the others are still there and opens the round.
+    /// Creates this member's node in a round, and throws `badVersion` if the round has ended. If only this member was
+    /// missing, the same transaction checks that the others are still present and opens the round.
     private func join(
         _ list: RollCall, _ round: Int32, _ value: CountBarrierValue, _ before: Children, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Arrival {
@@ -190,7 +196,8 @@ public struct CountBarrier: Sendable {
         var opens = others.count == value.count - 1 && others.count <= RecipeLimits.checkedMembers.value
         while true {
             do throws(ZooKeeperError) {
-                // The node first: if a request whose answer was lost has made it, it exists, whatever the round is now.
+                // The create precedes the version check, so that a retry after a lost reply gets `nodeExists` even if
+                // the round has ended since.
                 var operations: [WriteOperation] = [
                     .create(list.own, Array(identity.utf8), mode: .ephemeral, acl: acl), .check(path, version: round),
                 ]
@@ -203,18 +210,19 @@ public struct CountBarrier: Sendable {
                 let after = opens || breaks ? nil : pipeline.exists(path)
                 await pipeline.send()
                 _ = try await joining.value()
-                // If the count fails, the listing tells why.
+                // An error in this count is ignored, because the caller then lists the members and sees the error
+                // there.
                 let present = (try? await after?.value())?.numChildren
                 return opens ? .opened : present.map { $0 < value.count } == true ? .early : .mayBeLast
             } catch {
                 if error.code == .nodeExists { return .mayBeLast }
                 let mayBeIn = error.isOutcomeUnknown || error.code.isWorthReconnecting
-                // One of the others has gone, or must not be read.
+                // Another member's node is gone or unreadable, so retry without opening the round.
                 if exchange(&opens, with: false), !mayBeIn, error.code != .badVersion { continue }
                 do throws(ZooKeeperError) {
                     try await attempt.recover(from: error)
                 } catch let end {
-                    // What the servers have refused they have not made.
+                    // Clean up only if the outcome is unknown, because a rejected transaction created no node.
                     if mayBeIn, !end.isSessionOver { attempt.remove(list.own) }
                     throw end
                 }

@@ -1,15 +1,16 @@
 import RecipeLayouts
 
-/// The data of a count barrier's node: how many must come, and which of the last rounds were broken.
+/// The data of a count barrier's node: how many members must arrive, and which recent rounds were broken.
 ///
 /// ```
 /// 64
 /// broken 3 17
 /// ```
 ///
-/// The node's version is the round. Each opening writes the node, so it also wakes everybody who waits.
+/// The node's version is the round number. Opening a round writes the node, which wakes all waiters.
 package struct CountBarrierValue: Hashable, Sendable {
-    /// How many rounds are remembered: whoever was in one of them and wakes up later takes it for one that opened.
+    /// How many broken rounds are remembered. A member that wakes after its broken round was forgotten treats that
+    /// round as opened.
     package static var brokenLimit: Int { RecipeLimits.brokenRounds.value }
 
     package let count: Int
@@ -20,7 +21,7 @@ package struct CountBarrierValue: Hashable, Sendable {
         brokenRounds = []
     }
 
-    /// Reads a node's data; `nil` if it is not that of a count barrier.
+    /// Parses a node's data; returns `nil` if the node is not a count barrier.
     package init?(_ bytes: [UInt8]) {
         guard let text = String(validating: bytes, as: UTF8.self) else { return nil }
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)

@@ -9,12 +9,12 @@ public import ConclaveCore
 /// try await loaded.wait()                                  // in other programs
 /// ```
 ///
-/// - **Guarantee**: `wait` returns only after `count` have counted. A name counts once, even if connections are lost
-///   meanwhile. So does a call without a name.
-/// - **Layout**: `<path>` says how many must count; a persistent child for each that has. The node is written once, when
-///   the latch opens.
-/// - **Session loss**: waiters throw; what has been counted stays counted.
-/// - **Cancellation** and deadlines end waiting; a count that was being made has an unknown outcome.
+/// - **Guarantee**: `wait` returns only after `count` count-downs. Each name, and each call without a name, counts
+///   exactly once, even if connections are lost.
+/// - **Layout**: `<path>` holds the required count, and has a persistent child for each count-down. The node is written
+///   once, when the latch opens.
+/// - **Session loss**: waiters throw; completed count-downs persist.
+/// - **Cancellation** and deadlines end a wait; a count-down in flight has an unknown outcome.
 /// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: ZooKeeper's barrier; the name is Java's.
 public struct CountDownLatch: Sendable {
@@ -23,13 +23,13 @@ public struct CountDownLatch: Sendable {
     private let count: Int
     private let acl: [ACL]
 
-    /// A latch at a path, which is created when it is first needed.
+    /// Creates a handle for the latch at a path. The latch's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that counts and waits.
-    ///   - path: the node; for nothing else.
-    ///   - count: how many must count; the same for all.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - path: the latch's node, which must not be used for anything else.
+    ///   - count: how many count-downs open the latch. All clients must give the same number.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, count: Int, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -39,10 +39,10 @@ public struct CountDownLatch: Sendable {
 
     /// Counts down by one.
     ///
-    /// - Parameter name: who counts: the same name counts only once. Without a name each call counts.
-    /// - Returns: how many are left.
-    /// - Throws: `badArguments` if the latch is for another number, and for a name that is empty or has a slash; what a
-    ///   request threw.
+    /// - Parameter name: identifies the participant; each name counts only once. Without a name, every call counts.
+    /// - Returns: the remaining count.
+    /// - Throws: `badArguments` if the latch has a different count, or if the name is empty or contains a slash; the
+    ///   error of a failed request.
     @discardableResult
     public func countDown(as name: String? = nil) async throws(ZooKeeperError) -> Int {
         let name = name ?? AttemptID(drawnBy: sessions).text
@@ -54,12 +54,12 @@ public struct CountDownLatch: Sendable {
         return try await look(after: NodePath.text(of: name, below: path))
     }
 
-    /// Waits until the latch is open. A lost connection does not end the wait; a timeout of zero looks once.
+    /// Waits until the latch is open. A lost connection does not end the wait. A timeout of zero checks once.
     public func wait(timeout: Duration? = nil) async throws(ZooKeeperError) {
         _ = try await look(untilOpen: true, by: Deadline(after: timeout, on: sessions.runtime))
     }
 
-    /// How many are left to count. One request.
+    /// Returns how many count-downs are still needed. Costs one request.
     public func remaining() async throws(ZooKeeperError) -> Int {
         try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             while true {
@@ -73,18 +73,20 @@ public struct CountDownLatch: Sendable {
         }
     }
 
-    /// How often those who wait look, in case that nobody tells them: the last one to count may have died before it did.
+    /// The interval at which waiters poll. The last client to count down may die before its write to the latch wakes
+    /// them.
     private static let interval = Duration.seconds(5)
 
-    /// Counts if that is asked for, and looks how many are left to count; opens the latch if none are and nobody has.
+    /// Optionally counts down, and returns the remaining count. Opens the latch if the count is zero and the latch is
+    /// still closed.
     ///
     /// - Parameters:
-    ///   - node: stands for who counts.
-    ///   - untilOpen: whether to wait until none are left.
+    ///   - node: the path of the child to create as a count-down; `nil` not to count down.
+    ///   - untilOpen: whether to wait until the count is zero.
     private func look(
         after node: String? = nil, untilOpen: Bool = false, by deadline: Deadline = .never
     ) async throws(ZooKeeperError) -> Int {
-        // A name counts once, and so does a node whose name was drawn for this call.
+        // Retrying on a new session is safe, because the child's name is fixed for this call and so counts only once.
         try await Attempt.run(
             sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew
         ) { attempt throws(ZooKeeperError) in
@@ -105,13 +107,14 @@ public struct CountDownLatch: Sendable {
                     _ = try await attempt.wait(upTo: Self.interval)
                 } catch {
                     switch error.code {
-                    // The name has counted before, maybe by a request whose answer was lost.
+                    // This name has already counted down, possibly through a request whose reply was lost.
                     case .nodeExists: uncounted = nil
-                    // Somebody else has opened it.
+                    // Another client has opened the latch.
                     case .badVersion: return 0
                     case .noNode: try await attempt.make(path, Array(String(count).utf8))
                     case .dataInconsistency:
-                        // Below another recipe's node it would stay for ever.
+                        // The path belongs to another recipe. Remove the child just created, or it would stay there
+                        // forever.
                         if isMade, let node { attempt.removePersistent(node) }
                         throw error
                     default: try await attempt.recover(from: error)
@@ -135,7 +138,8 @@ public struct CountDownLatch: Sendable {
         return max(0, count - (try await counted(client)))
     }
 
-    /// Before the latch opens: how many of the children stand for a count, and not for a recipe below it.
+    /// Returns how many children are real count-downs, and not nodes of recipes nested below the latch. Called before
+    /// the latch is opened.
     private func counted(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int {
         let names = try await client.children(of: path).names.filter { $0 != LastingNode.pinName }
         var counted = 0
@@ -144,7 +148,7 @@ public struct CountDownLatch: Sendable {
             counted += try await client.read(batch.map { .data(NodePath.text(of: $0, below: path)) }).count { reading in
                 switch reading {
                 case .data(let node): !node.stat.isOfSession && node.stat.dataLength == 0 && node.stat.cversion == 0
-                // Another client's count.
+                // A child that this client may not read is assumed to be another client's count-down.
                 case .failed(let error): error.code == .noAuth
                 case .children: false
                 }

@@ -1,28 +1,29 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Tells whether a member of a barrier has gone, also one that nobody has seen.
+/// Detects that a member has left a barrier, even a member that no listing has shown.
 ///
-/// A member that comes and dies between two listings is in neither. The parent counts it all the same: its `cversion` is
-/// twice the number of children ever made, less the number of those there are, so (`cversion` − `numChildren`) / 2 have been
-/// deleted. A member takes that number before it comes and looks at it with every listing; whatever has gone since then was
-/// there while the barrier waited.
+/// A member that arrives and dies between two listings appears in neither, but the parent's `Stat` counts it.
+/// `cversion` is twice the number of children ever created, minus the current number, so (`cversion` − `numChildren`) /
+/// 2 children have been deleted. A member records that number before it joins, and compares it in every later listing.
+/// An increase means that a child was deleted during the wait.
 ///
-/// The number begins anew when the parent is removed, as empty containers are, and made again; the parent's `czxid` tells.
+/// The number restarts if the parent is removed as an empty container and recreated, which a new `czxid` reveals.
 package struct DepartureCount: Hashable, Sendable {
     private let parent: Zxid
     private let deletions: UInt32
-    /// Those there were who belong to an earlier round: they leave when they like.
+    /// The members of earlier rounds in the first listing. Their departures are expected and do not count.
     private let leaving: Set<NodeName>
 
-    /// - Parameter children: what the parent had before the own member came; `nil` if there was no parent.
+    /// Records the baseline from `children`, the listing made before this member joined, which is `nil` if the parent
+    /// did not exist.
     package init(_ children: Children?, leaving: Set<NodeName> = []) {
         parent = children?.stat.czxid ?? .zero
         deletions = children.map(Self.deletions) ?? 0
         self.leaving = leaving
     }
 
-    /// Whether a member has gone.
+    /// Returns whether a member of the current round has left since the baseline was recorded.
     package func hasLost(_ children: Children) -> Bool {
         guard children.stat.czxid == parent else { return Self.deletions(children) > 0 }
         let gone = (Self.deletions(children) &- deletions) & Self.mask
@@ -30,7 +31,7 @@ package struct DepartureCount: Hashable, Sendable {
             > (leaving.isEmpty ? 0 : UInt32(leaving.subtracting(children.names.lazy.map { NodeName($0) }).count))
     }
 
-    /// How many children were deleted; counts up to 2³¹ and then from zero, as `cversion` does.
+    /// Returns how many children have been deleted. The number wraps to zero at 2³¹, because `cversion` wraps.
     private static func deletions(_ children: Children) -> UInt32 {
         UInt32(bitPattern: children.stat.cversion &- children.stat.numChildren) >> 1
     }

@@ -8,17 +8,19 @@ public import ConclaveCore
 /// try await round.together { try await compute() }         // begins when 64 are there, returns when 64 are done
 /// ```
 ///
-/// - **Guarantee**: `enter` returns after a moment at which all members were there together. `leave` returns after all
-///   those have left that were in with this member.
-/// - **Layout**: `<path>/<id>` ephemeral for each member, `<path>/ready` while they are in; as Curator's
-///   `DistributedDoubleBarrier` and kazoo's `DoubleBarrier`, whose members count with ours.
-/// - **Broken barriers**: a member that dies, gives up or is cancelled before all are there simply is not there. With
-///   `breaks` it breaks the barrier: those who wait throw `barrierBroken`, and so does who comes later, until ``reset()``.
-///   No member goes unnoticed, however short its stay: the server counts them (`cversion`). All members must ask for it;
-///   Curator's and kazoo's do not notice. While they work and when they leave, a member that dies counts as having left.
+/// - **Guarantee**: `enter` returns only after all members were present at the same time. `leave` returns only after
+///   all members of the same round have left.
+/// - **Layout**: each member has an ephemeral node `<path>/<id>`, and `<path>/ready` exists from when all have entered
+///   until all have left. Curator's `DistributedDoubleBarrier` and kazoo's `DoubleBarrier` use the same layout, so
+///   their members can share the barrier.
+/// - **Broken barriers**: a member that dies, gives up or is cancelled before all have arrived simply does not count.
+///   With `breaks` it breaks the barrier: waiters and later arrivals throw `barrierBroken` until ``reset()``. Even the
+///   briefest stay is noticed, through the parent's `cversion`. All members must set `breaks`; Curator's and kazoo's
+///   members do not notice a broken barrier. Once all have entered, a member that dies counts as having left.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
-/// - **Failed rounds**: `ready` counts only while a member is there that is older than it. Else the next member removes it.
-/// - **Session loss**: waiters throw; with an `EnsembleClient` they wait on with the next session.
+/// - **Failed rounds**: `ready` is valid only while a member's node older than it exists. Otherwise the next member
+///   removes `ready`.
+/// - **Session loss**: waiters throw; with an `EnsembleClient` they keep waiting on the next session.
 /// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
@@ -29,15 +31,15 @@ public struct DoubleBarrier: Sendable {
     private let identity: String
     private let acl: [ACL]
 
-    /// A barrier at a path, which is created when the first member comes.
+    /// Creates a handle for the barrier at a path. The first member to arrive creates the barrier's node.
     ///
     /// - Parameters:
     ///   - client: the session of the member.
-    ///   - path: the parent of the members, not the root; for nothing else.
-    ///   - count: how many members there are, at least 1; the same for all.
-    ///   - breaks: whether a member that goes before all are there breaks the barrier for the others.
+    ///   - path: the parent of the members. It must not be the root or be used for anything else.
+    ///   - count: the number of members, at least 1. All members must give the same number.
+    ///   - breaks: whether a member that leaves before all have arrived breaks the barrier for the others.
     ///   - identity: the data of the member's node, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, count: Int, breaks: Bool = false, identity: String = "",
         acl: [ACL] = .clientDefault
@@ -55,7 +57,7 @@ public struct DoubleBarrier: Sendable {
     /// - Parameters:
     ///   - timeout: how long to wait at most, to enter and again to leave.
     ///   - body: runs when all members have entered.
-    /// - Throws: what the body throws; else as ``enter(timeout:)`` and ``DoubleBarrierMember/leave(timeout:)``.
+    /// - Throws: the body's error, or the errors of ``enter(timeout:)`` and ``DoubleBarrierMember/leave(timeout:)``.
     public func together<R>(
         timeout: Duration? = nil, _ body: () async throws -> R
     ) async throws -> R {
@@ -66,7 +68,8 @@ public struct DoubleBarrier: Sendable {
             defer { scope.leave() }
             result = try await scope.run(body)
         } catch {
-            // Whoever comes next must not find this member, and take the round for one that goes on.
+            // Wait until the node is removed, or the next member to arrive could see it and assume that this round is
+            // still running.
             await member.withdrawAndWait()
             throw error
         }
@@ -74,23 +77,26 @@ public struct DoubleBarrier: Sendable {
         return result
     }
 
-    /// Comes to the barrier and waits until all members are there.
+    /// Joins the barrier and waits until all members have arrived.
     ///
-    /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero enters only if all others are there.
-    /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or what a request threw.
+    /// - Parameter timeout: the longest time to wait. `nil` waits indefinitely, and zero enters only if all other
+    ///   members are present.
+    /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request.
     public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrierMember {
         let nodes = DoubleBarrierNodes(path: path, member: AttemptID(drawnBy: sessions).text)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew) {
             attempt throws(ZooKeeperError) in
-            // Before the own node is asked for: who gives up here has nothing to withdraw, and adds no work for the next.
+            // Wait for this client's earlier withdrawals before creating a node. A call that gives up here has nothing
+            // to withdraw, so it adds no work for the next call.
             try await DoubleBarrierWithdrawal.wait(at: path, of: attempt.client)
             do throws(ZooKeeperError) {
                 try await enter(nodes, attempt)
             } catch {
                 if error.isSessionOver { throw error }
                 let removal = DoubleBarrierWithdrawal.start(nodes, attempt.client, after: error)
-                // What goes after this member has said that the barrier is broken might break the next attempt.
+                // Wait for the removal. A node deleted after this call has reported the break might break the next
+                // attempt too.
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }
                 throw error
             }
@@ -98,7 +104,7 @@ public struct DoubleBarrier: Sendable {
         }
     }
 
-    /// How many members are there: on their way in, in, or on their way out. One request.
+    /// Returns how many members are present, whether entering, working or leaving. Costs one request.
     public func members() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { client throws(ZooKeeperError) -> Int in
             do throws(ZooKeeperError) {
@@ -111,7 +117,8 @@ public struct DoubleBarrier: Sendable {
         }
     }
 
-    /// Makes a broken barrier usable again, when all members know that it was broken. One request.
+    /// Makes a broken barrier usable again. Call it only after all members have learned of the break. Costs one
+    /// request.
     public func reset() async throws(ZooKeeperError) {
         let sign = NodePath.text(of: DoubleBarrierNodes.readyName, below: path)
         try await sessions.ask(isRepeatable: false) { client throws(ZooKeeperError) in
@@ -121,10 +128,10 @@ public struct DoubleBarrier: Sendable {
 
     // MARK: - Entering
 
-    /// What is asked together with the create of the own node.
+    /// The reads that are sent in the same round trip as the create of this member's node.
     private typealias FirstLook = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
 
-    /// Makes the own node, and waits until so many are there.
+    /// Creates this member's node, and waits until `count` members are present.
     private func enter(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
         let departures = breaks ? try await departures(nodes, attempt) : nil
         let (created, first) = try await makeOwn(nodes, attempt)
@@ -135,7 +142,8 @@ public struct DoubleBarrier: Sendable {
                 let look = asked.take()
                 if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
                     if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
-                        // The sign has gone, which is not the loss of a member.
+                        // A stale `ready` node was removed. Restart the count of departures, so that its deletion is
+                        // not mistaken for a lost member.
                         members = rollCall(nodes, nil)
                         continue
                     }
@@ -150,11 +158,13 @@ public struct DoubleBarrier: Sendable {
                         else { continue }
                         throw ZooKeeperError(.barrierBroken, path: path)
                     case .incomplete:
-                        // Another node tells that somebody has come or gone.
+                        // An event on any node other than `ready` means that a member has arrived or left, so check
+                        // again.
                         guard try await attempt.wait()?.isSameNode(as: nodes.ready) == true else { continue }
                     }
                 }
-                // The sign has been made. It may have gone again: kazoo's members delete it first.
+                // `ready` has been created. It may be gone again already, because kazoo's members delete it first when
+                // they leave.
                 if breaks, try await isBroken(nodes, attempt) { throw ZooKeeperError(.barrierBroken, path: path) }
                 return
             } catch {
@@ -168,12 +178,12 @@ public struct DoubleBarrier: Sendable {
         RollCall(of: count, at: path, as: nodes.member, sign: DoubleBarrierNodes.readyName, breaks: breaks, departures)
     }
 
-    /// Makes the own node.
+    /// Creates this member's node.
     ///
-    /// No other member has this id. A node that exists was made by a request whose answer was lost, or by a session that is lost:
-    /// that one is replaced, so that the member does not count twice.
+    /// The id is unique, so an existing node comes from a request whose reply was lost, or from this member's expired
+    /// session. A node of an expired session is replaced, so that the member does not count twice.
     ///
-    /// - Returns: the transaction that made it.
+    /// - Returns: the zxid that created the node, and the pending reads if they were sent with a successful create.
     private func makeOwn(
         _ nodes: DoubleBarrierNodes, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstLook?) {
@@ -202,13 +212,15 @@ public struct DoubleBarrier: Sendable {
         }
     }
 
-    /// What had gone before this member comes; `nil` if the barrier is open, so that members go when they like.
+    /// Returns the baseline for detecting departures, read before this member joins; `nil` if the barrier is open, when
+    /// members may leave freely.
     private func departures(
         _ nodes: DoubleBarrierNodes, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> DepartureCount? {
         while true {
             do throws(ZooKeeperError) {
-                // A server that is behind would tell of losses that are those of an earlier round.
+                // Read the latest state. With a lagging server's listing, departures from an earlier round would appear
+                // to break this round.
                 let before = try await attempt.client.children(of: path, consistency: .latest)
                 guard before.names.contains(DoubleBarrierNodes.readyName) else { return DepartureCount(before) }
                 if let ready = try await attempt.client.exists(nodes.ready),
@@ -223,9 +235,10 @@ public struct DoubleBarrier: Sendable {
         }
     }
 
-    /// Tells all who wait; `false` if somebody else has done so.
+    /// Creates the `ready` node, which wakes all waiters. Returns `false` if another member has created it.
     ///
-    /// The parent's version counts the rounds that have ended. A request that comes late does not open the next one.
+    /// The parent's version counts finished rounds, and checking it keeps a delayed request from opening the next
+    /// round.
     private func make(
         _ ready: String, saying word: [UInt8], _ version: Int32, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
@@ -243,7 +256,7 @@ public struct DoubleBarrier: Sendable {
         do throws(ZooKeeperError) {
             return try await attempt.client.data(at: nodes.ready).bytes == DoubleBarrierNodes.broken
         } catch let error where error.code == .noNode {
-            // The others have passed and left; the last of them took it away.
+            // The other members have passed and left, and the last of them deleted `ready`.
             return false
         }
     }

@@ -6,7 +6,7 @@ import Synchronization
 /// A member that has entered. If this object is dropped, the member leaves without waiting.
 public final class DoubleBarrierMember: Sendable {
     private let sessions: any SessionSource
-    /// The session of the member's node.
+    /// The session that owns the member's node.
     let client: ZooKeeperClient
     private let nodes: DoubleBarrierNodes
 
@@ -23,10 +23,11 @@ public final class DoubleBarrierMember: Sendable {
 
     /// Leaves and waits until the others have left. Returns at once if this member has left before.
     ///
-    /// With an `EnsembleClient` the wait goes on over a lost session.
+    /// With an `EnsembleClient`, the wait continues on the next session after a session loss.
     ///
-    /// - Throws: `holdLost` or `sessionExpired` if the member's node had gone before, so that the others may not have waited
-    ///   for it; `deadlineExceeded`, `cancelled` or what a request threw. The member has left all the same.
+    /// - Throws: `holdLost` or `sessionExpired` if the member's node was already gone, so that the others may not have
+    ///   waited for it; `deadlineExceeded`, `cancelled` or the error of a failed request. The member has left in every
+    ///   case.
     public func leave(timeout: Duration? = nil) async throws(ZooKeeperError) {
         guard hasLeft.fire(()) else { return }
         let deadline = Deadline(after: timeout, on: client.runtime)
@@ -39,25 +40,27 @@ public final class DoubleBarrierMember: Sendable {
                 }
             } catch {
                 if !error.isSessionOver { DoubleBarrierWithdrawal.start(nodes, current, after: error) }
-                // Else the session may have ended while the member was at work.
+                // Continue on a new session only if the old one was certainly alive when the work ended. Otherwise the
+                // other members may not have waited for this one.
                 guard wasHolding || known.withLock({ $0 != nil }) else { throw error }
                 current = try sessions.successor(of: current, after: error)
             }
         }
     }
 
-    /// Leaves without waiting for anybody.
+    /// Leaves without waiting for the other members.
     public func withdraw() {
         if hasLeft.fire(()) { DoubleBarrierWithdrawal.start(nodes, client) }
     }
 
-    /// The same, and returns when the node has gone. Without a connection it returns at once, without an answer after a moment.
+    /// Leaves without waiting for the other members, but waits until this member's node is deleted. Does not wait for a
+    /// connection, and waits only briefly for the reply.
     func withdrawAndWait() async {
         guard hasLeft.fire(()) else { return }
         let (removal, done) = (DoubleBarrierWithdrawal.start(nodes, client), OneShot<Void>())
         let runtime = client.runtime
         let timer = Task.detached(executorPreference: runtime.executor) {
-            // Throws only when cancelled, because the node has gone.
+            // The sleep throws only when the task below cancels it, because the removal has finished.
             try? await runtime.sleep(for: RecipeLimits.lastAnswer)
             done.fire(())
         }
@@ -69,10 +72,10 @@ public final class DoubleBarrierMember: Sendable {
     }
 
     private let hasLeft = OneShot<Void>()
-    /// Those who were in when this member began to leave: who comes later is in the next round.
+    /// The members that were present when this member began to leave. Later arrivals belong to the next round.
     private let known = Mutex<Set<NodeName>?>(nil)
 
-    /// Removes the own node, and waits until the others that were in have removed theirs.
+    /// Deletes this member's node, and waits until the other members of the round have deleted theirs.
     private func depart(_ attempt: Attempt) async throws(ZooKeeperError) {
         while true {
             do throws(ZooKeeperError) {
@@ -90,7 +93,8 @@ public final class DoubleBarrierMember: Sendable {
                     return
                 }
             } catch {
-                // Somebody else has removed a node, or written the parent: the next list tells.
+                // `noNode` and `badVersion` mean that another member has deleted a node or written the parent, so just
+                // list again.
                 if error.code != .noNode, error.code != .badVersion { try await attempt.recover(from: error) }
             }
         }
@@ -103,33 +107,35 @@ public final class DoubleBarrierMember: Sendable {
             let all = try await attempt.client.children(of: nodes.path)
             children = try await DoubleBarrierNodes.withoutStrangers(all, of: nodes.path, attempt.client)
         } catch let error where error.code == .noNode {
-            // The last one has left, and the server has removed the empty container.
+            // The last member has left, and the server has removed the empty container.
         }
         guard known.withLock({ $0 == nil }), children?.names.contains(nodes.member) != true else { return children }
         guard attempt.client !== client else {
             throw ZooKeeperError(.holdLost, path: nodes.own, message: "somebody has removed the member's node")
         }
-        // The node has gone with its session. Without the sign those who are there wait for the next round.
+        // This member's node expired with its session. If `ready` is gone too, the round is over and any members
+        // present belong to the next round.
         return children?.names.contains(DoubleBarrierNodes.readyName) == true ? children : nil
     }
 }
 
 extension DoubleBarrierNodes {
-    /// What a member does next that leaves.
+    /// The next step of a member that is leaving.
     enum Leaving: Hashable {
-        /// Stays, or has gone, and waits until this one goes.
+        /// Wait until the named member's node is deleted.
         case wait(for: String)
-        /// Removes its node; others are still there.
+        /// Delete this member's node while other members are still present.
         case remove
-        /// Removes these nodes together. Then all have left.
+        /// Delete these nodes in one transaction, after which all members have left.
         case end([String])
     }
 
-    /// Decides what to do with these children.
+    /// Decides a leaving member's next step from a listing of the barrier.
     ///
-    /// The first stays until it is alone, so that all others wait for one node; so do Curator's and kazoo's members.
+    /// The member with the lowest name stays until it is alone, so that all others wait for one node. Curator and kazoo
+    /// do the same.
     ///
-    /// - Parameter known: those who are waited for; `nil` for all of these.
+    /// - Parameter known: the members to wait for. If it is `nil`, it is set to all members in the listing.
     func leaving(among children: [String], of known: inout Set<NodeName>?) -> Leaving {
         let isReady = children.contains(Self.readyName)
         let members = Self.members(children)
@@ -137,7 +143,8 @@ extension DoubleBarrierNodes {
         known = others
         let remaining = members.filter { others.contains($0) }
         guard let first = remaining.first, let last = remaining.last else {
-            // Nobody is there who could take it away, and nobody has come for whom it is.
+            // If no members are present at all, delete a leftover `ready`: no other member will, and it cannot belong
+            // to a new round.
             return .end(isReady && members.isEmpty ? [ready] : [])
         }
         guard remaining.contains(member) else { return .wait(for: first) }

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// The nodes of a double barrier, those of Curator and kazoo.
+/// The nodes of a double barrier, in the layout that Curator and kazoo use.
 ///
 /// ```
 /// path                   a container; its version counts the rounds that have ended
@@ -11,7 +11,7 @@ import RecipeLayouts
 /// ```
 package struct DoubleBarrierNodes: Hashable, Sendable {
     package let path: String
-    /// The name of the own node: an id.
+    /// The name of this member's node, which is a unique id.
     package let member: String
 
     package init(path: String, member: String) {
@@ -20,7 +20,7 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
     }
 
     package static let readyName = RecipeMarks.readyName
-    /// What `ready` says when a member has gone before all were there.
+    /// The data of `ready` when a member has left before all members arrived.
     package static let broken = RecipeMarks.broken
 
     package var ready: String { NodePath.text(of: Self.readyName, below: path) }
@@ -28,14 +28,14 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
 
     package func node(_ name: String) -> String { NodePath.text(of: name, below: path) }
 
-    /// The members among the children, in order.
+    /// Returns the names of the children that are members, sorted.
     package static func members(_ children: [String]) -> [String] {
         children.filter { $0 != readyName && $0 != LastingNode.pinName }.sorted()
     }
 
-    /// A listing without the children that belong to no session: they are those of other recipes below the barrier.
+    /// Filters a listing, dropping non-ephemeral children that belong to other recipes nested below the barrier.
     ///
-    /// Members of Curator, of kazoo and ours are known by their names. Only other names cost a request.
+    /// Members of Conclave, Curator and kazoo are recognised by their names, so only other names cost a request.
     static func withoutStrangers(
         _ children: Children, of path: String, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Children {
@@ -52,11 +52,11 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
         return digits.count == 32 && digits.allSatisfy(\.isHexDigit)
     }
 
-    /// Whether `ready` holds: it says that the barrier is broken, or a member is there for whom it was made. If all those have
-    /// gone without removing it, as after a round that failed, it is removed.
+    /// Checks that `ready` is valid: it marks the barrier as broken, or a member older than it is still present. A
+    /// stale `ready`, such as a failed round leaves behind, is deleted.
     ///
-    /// - Parameter found: the facts of `ready`.
-    /// - Returns: `false` if it has to be looked for again.
+    /// - Parameter found: the `Stat` of `ready` as the caller read it.
+    /// - Returns: `false` if that `ready` node is gone, so that the caller has to check again.
     func confirm(_ found: Stat, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
             let children = try await client.children(of: path)
@@ -67,23 +67,24 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
             if isInUse || sign.bytes == Self.broken { return true }
             try await remove([ready], endingRoundOf: children.stat, client)
         } catch let error where error.code == .noNode || error.code == .badVersion {
-            // Somebody else has ended the round.
+            // Another member has ended the round.
         }
         return false
     }
 
-    /// Removes `ready` among other nodes and counts the round, so that a request that comes late does not reach the next one.
+    /// Deletes the given nodes, which include `ready`, and increments the parent's version, so that a delayed request
+    /// cannot affect the next round.
     ///
     /// - Throws: `badVersion` if the parent has been written since it was listed.
     func remove(_ nodes: [String], endingRoundOf parent: Stat, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
         let deletions = nodes.map { WriteOperation.delete($0) }
-        // What somebody keeps in the parent stays.
+        // Write the parent only if it is empty, so that data stored there is not overwritten.
         if parent.dataLength == 0 {
             do throws(ZooKeeperError) {
                 try await client.transaction(deletions + [.setData(path, [], version: parent.version)])
                 return
             } catch let error where error.code == .noAuth && error.path == path {
-                // Whoever may not write the parent cannot count the round.
+                // Without permission to write the parent, delete the nodes without incrementing its version.
             }
         }
         try await client.transaction(deletions)

@@ -3,9 +3,10 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The removal of a member's node in the background, known for as long as it is under way.
+/// Removes a member's node in the background, and lets the same client wait for that removal.
 ///
-/// A client that gives up and enters again at once would else count its own old node, or take the round for one that goes on.
+/// A client that gives up and enters again at once would otherwise count its old node as a member, or assume that the
+/// old round is still running.
 final class DoubleBarrierWithdrawal: Sendable {
     /// The withdrawals of one session that are under way.
     private final class Table: SessionLocal {
@@ -22,16 +23,19 @@ final class DoubleBarrierWithdrawal: Sendable {
         table.members.withLock { $0.append((nodes, isGone)) }
     }
 
-    /// The cleaner drops its work when that is done or the session is over.
+    /// Runs when the cleaner releases the removal closure, which it does once the removal is done or the session is
+    /// over.
     deinit {
         table.members.withLock { $0.removeAll { $0.nodes == nodes } }
         isGone.fire(())
     }
 
-    /// Starts to remove the member's node, and then `ready` if nobody is left for whom it was made: other libraries believe it.
+    /// Starts deleting the member's node, and then `ready` if no member of its round remains. Other libraries would
+    /// trust a stale `ready`.
     ///
-    /// - Parameter error: why the member goes. After a refusal `ready` is left to the next member.
-    /// - Returns: as `Cleaner.start`.
+    /// - Parameter error: why the member leaves. After a definite failure other than a timeout, `ready` is left for the
+    ///   next member to check.
+    /// - Returns: the cleaner's task, which the caller can await.
     @discardableResult
     static func start(
         _ nodes: DoubleBarrierNodes, _ client: ZooKeeperClient, after error: ZooKeeperError? = nil
@@ -46,9 +50,10 @@ final class DoubleBarrierWithdrawal: Sendable {
         }
     }
 
-    /// Waits for the nodes that this client is removing at a barrier.
+    /// Waits until this client's pending withdrawals from the barrier at `path` have deleted their nodes.
     ///
-    /// It sends nothing: at a slow server, deletes of attempts that give up and begin anew would pile up faster than they are answered.
+    /// It sends no deletes itself. On a slow server, the deletes of attempts that time out and restart would pile up
+    /// faster than they are answered.
     static func wait(at path: String, of client: ZooKeeperClient) async throws(ZooKeeperError) {
         let pending = client.locals[Table.self].members.withLock { $0.filter { $0.nodes.path.isSameNode(as: path) } }
         for member in pending {

@@ -1,7 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A gate: everybody waits while it is closed.
+/// A gate at which all clients wait while it is closed.
 ///
 /// ```swift
 /// let migration = Gate(client, at: "/gates/migration")
@@ -10,12 +10,12 @@ public import ConclaveCore
 /// try await migration.pass()                  // in other programs: returns when it is open
 /// ```
 ///
-/// - **Guarantee**: `pass` returns after a moment at which the gate was open. One that opens only for a
-///   moment may let nobody through.
-/// - **Layout**: the node exists while the gate is closed; as Curator's `DistributedBarrier` and kazoo's `Barrier`.
+/// - **Guarantee**: `pass` returns only after the gate was open at some moment. Waiters may miss a gate that opens only
+///   briefly.
+/// - **Layout**: the node exists while the gate is closed, as in Curator's `DistributedBarrier` and kazoo's `Barrier`.
 /// - **Session loss**: waiters throw. The gate stays as it is, unless it was closed for the length of a session.
-/// - **Cancellation** and deadlines end waiting; nothing is left behind. Whether a gate was closed or opened by a call that was
-///   cancelled is unknown.
+/// - **Cancellation** and deadlines end waiting; nothing is left behind. Whether a gate was closed or opened by a call
+///   that was cancelled is unknown.
 /// - **Cost**: see `docs/Barriers.md`.
 /// - **Source**: the barrier recipe of ZooKeeper's documentation.
 public struct Gate: Sendable {
@@ -23,12 +23,12 @@ public struct Gate: Sendable {
     private let path: String
     private let acl: [ACL]
 
-    /// A gate at a path.
+    /// Creates a handle for the gate at a path.
     ///
     /// - Parameters:
     ///   - client: the session that closes, opens and passes.
-    ///   - path: the node; for nothing else.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - path: the gate's node, which must not be used for anything else.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -38,9 +38,10 @@ public struct Gate: Sendable {
     /// Closes the gate. Does nothing if it is closed already.
     ///
     /// - Parameters:
-    ///   - whileSessionLasts: whether it opens when this client's session ends.
+    ///   - whileSessionLasts: whether the gate reopens when this client's session ends.
     ///   - identity: the node's data, such as who closed it and why.
-    /// - Throws: `dataInconsistency` if the node is another recipe's, or the parent of one; what a request threw.
+    /// - Throws: `dataInconsistency` if the node belongs to another recipe or is the parent of one; the error of a
+    ///   failed request.
     public func close(whileSessionLasts: Bool = false, identity: String = "") async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path, acl: acl) { attempt throws(ZooKeeperError) in
             let (data, mode): ([UInt8], CreateMode) = (
@@ -50,7 +51,8 @@ public struct Gate: Sendable {
                 for _ in 0..<RecipeLimits.attempts.value {
                     if try await attempt.make(path, data, mode) { return }
                     guard let found = try await attempt.client.exists(path) else { continue }
-                    // A container would go by itself, and open the gate.
+                    // Reject another recipe's node. A mere parent may be a container, whose automatic removal would
+                    // open the gate.
                     guard found.version == 0, !found.isOnlyParent else { throw foreign }
                     return
                 }
@@ -65,9 +67,10 @@ public struct Gate: Sendable {
             message: "the node is not that of a gate, but another recipe's or the parent of one")
     }
 
-    /// Opens the gate for everybody. Does nothing if it is open already.
+    /// Opens the gate for all clients. Does nothing if it is open already.
     ///
-    /// - Throws: `dataInconsistency` if the node has been written to, as no gate is: it is another recipe's, and stays.
+    /// - Throws: `dataInconsistency` if the node's data has been changed. A gate is never written, so the node belongs
+    ///   to another recipe and is not deleted.
     public func open() async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path) { attempt throws(ZooKeeperError) in
             while true {
@@ -82,14 +85,14 @@ public struct Gate: Sendable {
         }
     }
 
-    /// Whether the gate was open when the server looked.
+    /// Returns whether the gate was open when the server handled the request.
     public func isOpen() async throws(ZooKeeperError) -> Bool {
         try await sessions.ask { client throws(ZooKeeperError) in try await client.exists(path) } == nil
     }
 
-    /// Waits until the gate is open. A lost connection does not end the wait; a timeout of zero looks once.
+    /// Waits until the gate is open. A lost connection does not end the wait. A timeout of zero checks once.
     ///
-    /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired` or what a request threw.
+    /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request.
     public func pass(timeout: Duration? = nil) async throws(ZooKeeperError) {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         try await Attempt.run(sessions, at: path, by: deadline, afterLoss: .beginsAnew) {

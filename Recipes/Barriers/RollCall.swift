@@ -1,20 +1,20 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Tells one who waits at a barrier whether all members have come.
+/// Determines, for one member waiting at a barrier, whether all members have arrived.
 ///
-/// Where a member that goes breaks the barrier, the first of those who wait watches all, and all others watch the first.
-/// Whoever finds that a member has gone, seen or not, has to tell the others. Each counts from a listing made before it came
-/// (``DepartureCount``), and whoever becomes the first has come before its predecessor saw it: so the counts of the first
-/// ones overlap, and no member goes uncounted.
+/// If a departure breaks the barrier, the member with the lowest name watches the child list, and all others watch that
+/// member. Any member that detects a departure must tell the others. Each member counts departures from a listing made
+/// before it joined (``DepartureCount``). A new lowest member has joined before the previous lowest member sees it, so
+/// the periods that they cover overlap and no departure is missed.
 final class RollCall {
     enum Finding: Hashable {
         case complete
-        /// Some are to come.
+        /// More members must arrive. `first` is the member with the lowest name.
         case incomplete(first: String)
-        /// A member has gone.
+        /// A member has left before all arrived.
         case broken
-        /// There is the sign that the barrier has opened.
+        /// The node that marks the barrier as open exists.
         case open
     }
 
@@ -25,19 +25,19 @@ final class RollCall {
     private let sign: String?
     private let breaks: Bool
     private var departures: DepartureCount?
-    /// Whether the own node was the first in the last list.
+    /// Whether this member had the lowest name in the last listing, and so must watch the child list.
     private var isGuard = false
-    /// The parent's version in the last list.
+    /// The parent's version in the last listing.
     private(set) var version: Int32 = 0
 
     /// - Parameters:
-    ///   - count: how many must come.
+    ///   - count: how many members must arrive.
     ///   - path: the parent of the members.
-    ///   - member: the name of the own node.
-    ///   - prefix: what the names of all members begin with.
-    ///   - sign: the name of a child that is there once the barrier has opened.
-    ///   - breaks: whether members that go count.
-    ///   - departures: what had gone before this one came; `nil` to begin with the first list.
+    ///   - member: the name of this member's node.
+    ///   - prefix: the prefix of all members' names.
+    ///   - sign: the name of the child that exists once the barrier has opened.
+    ///   - breaks: whether a member's departure breaks the barrier.
+    ///   - departures: the baseline read before this member joined; `nil` to use the first listing as the baseline.
     init(
         of count: Int, at path: String, as member: String, prefix: String = "", sign: String? = nil, breaks: Bool,
         _ departures: DepartureCount?
@@ -51,23 +51,25 @@ final class RollCall {
         self.departures = departures
     }
 
-    /// The path of the own node.
+    /// The path of this member's node.
     var own: String { NodePath.text(of: member, below: path) }
 
-    /// Looks who is there. If some are to come, and it matters whether others go, a watch will tell that.
+    /// Lists the members and returns the barrier's state. If members are missing and departures break the barrier, also
+    /// sets a watch to detect a departure.
     ///
-    /// - Parameter asked: the first listing, if it has travelled with the create of the own node.
+    /// - Parameter asked: the first listing, if it was sent together with the create of this member's node.
     func call(_ attempt: Attempt, asked: Pending<Children>? = nil) async throws(ZooKeeperError) -> Finding {
         var asked = asked
         while true {
-            // Only the first needs to be told of every change; until the list says who that is, nobody is.
+            // Only the member with the lowest name watches the child list, so set no watch until a listing shows that
+            // this is that member.
             var children =
                 if let asked = asked.take() {
                     try await asked.value()
                 } else {
                     isGuard ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
                 }
-            // A prefix tells members from other nodes by itself.
+            // If members have a name prefix, that prefix already excludes the nodes of other recipes.
             if prefix.isEmpty {
                 children = try await DoubleBarrierNodes.withoutStrangers(children, of: path, attempt.client)
             }
@@ -83,10 +85,10 @@ final class RollCall {
         }
     }
 
-    /// Throws `holdLost` if the own node is missing.
+    /// Derives the barrier's state from a listing. Throws `holdLost` if this member's node is missing.
     func judge(_ children: Children) throws(ZooKeeperError) -> Finding {
         version = children.stat.version
-        // Whoever opened the barrier has done so since the sign was looked for.
+        // Another member may have opened the barrier since the caller last checked.
         if let sign, children.names.contains(sign) { return .open }
         let members = children.names.filter { $0.hasPrefix(prefix) && $0 != LastingNode.pinName }
         guard members.contains(member), let first = members.min() else {

@@ -1,23 +1,23 @@
 public import ConclaveCore
 
-/// The changes of a cache: first everything that is there, then each change as it comes.
+/// A sequence that yields a cache's current content, and then each change.
 ///
-/// A slow reader gets several changes of one node as one change, so it costs no more memory than the cache. A
-/// ``CacheChange/status(_:)`` comes when all changes before it have been taken: the first ``CacheStatus/current`` says
-/// that everything has been seen. Each iterator is a reader of its own. Ends with `nil` when the iterating task is
-/// cancelled or the cache is closed, and throws when the session is over.
+/// For a slow reader, several changes of one node are merged into one, so the reader needs no more memory than the
+/// cache. A ``CacheChange/status(_:)`` is delivered after all changes that preceded it, so the first
+/// ``CacheStatus/current`` means that the initial content is complete. Iterators are independent. The sequence ends
+/// when the iterating task is cancelled or the cache is closed, and throws when the session is over.
 public struct CacheChanges: AsyncSequence, Sendable {
-    /// What the sequence yields.
+    /// The type of the elements that the sequence yields.
     public typealias Element = CacheChange
     /// The error that ends the sequence.
     public typealias Failure = ZooKeeperError
 
     let core: CacheCore
 
-    /// A new reader.
+    /// Creates an iterator that starts with the cache's current content.
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(core: core) }
 
-    /// One reader.
+    /// An independent reader of the cache's changes.
     public struct AsyncIterator: AsyncIteratorProtocol {
         private let place: Place
         private var hasEnded = false
@@ -34,13 +34,13 @@ public struct CacheChanges: AsyncSequence, Sendable {
             return nil
         }
 
-        /// The same, for iteration in an actor.
+        /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
         public mutating func next(isolation actor: isolated (any Actor)?) async throws(ZooKeeperError) -> CacheChange? {
             try await next()
         }
     }
 
-    /// A reader's place among the followers, given up when the iterator is dropped.
+    /// An iterator's subscription to the cache, which is cancelled when the iterator is dropped.
     private final class Place: Sendable {
         let core: CacheCore
         let number: UInt64

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// What a cache knows, and who follows it.
+/// The thread-safe content and status of a cache, and the subscribers to its changes.
 final class CacheCore: Sendable {
     private struct Follower {
         var changes = ChangeBuffer()
@@ -24,7 +24,7 @@ final class CacheCore: Sendable {
 
     let path: String
     private let state = Mutex(State())
-    /// Fired when everything has been read for the first time, or with the reason why that will not happen.
+    /// Fires with the status when the initial load completes, or when the cache ends before that.
     private let filled = OneShot<CacheStatus>()
 
     private let sessions: any SessionSource
@@ -46,7 +46,7 @@ final class CacheCore: Sendable {
         state.withLock { $0.nodes }.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    /// Returns when everything has been read once. A timeout of zero waits for that reading, but not for a connection.
+    /// Waits for the initial load. A timeout of zero still waits for the load, but not for a connection.
     func waitUntilFilled(timeout: Duration?) async throws(ZooKeeperError) {
         var deadline = Deadline(after: timeout, on: sessions.runtime)
         if deadline.isImmediate, filled.value == nil {
@@ -65,7 +65,7 @@ final class CacheCore: Sendable {
 
     // MARK: - Writing
 
-    /// Takes what a machine has decided.
+    /// Applies changes from the ``CacheMachine`` to the content, and passes them to all subscribers.
     func apply(_ changes: [CacheChange]) {
         guard !changes.isEmpty else { return }
         let bells = state.withLock { state -> [OneShot<Void>] in
@@ -91,9 +91,9 @@ final class CacheCore: Sendable {
         }
     }
 
-    // MARK: - Following
+    // MARK: - Subscribers
 
-    /// Enters a follower, who is given everything that is there first.
+    /// Registers a subscriber and returns its id. The subscriber first receives the current content and status.
     func follow() -> UInt64 {
         state.withLock { state in
             var follower = Follower()
@@ -109,7 +109,7 @@ final class CacheCore: Sendable {
 
     func leave(_ follower: UInt64) { state.withLock { _ = $0.followers.removeValue(forKey: follower) } }
 
-    /// The next change for a follower; `nil` when its task was cancelled.
+    /// Waits for a subscriber's next change; returns `nil` if the task is cancelled.
     func next(for follower: UInt64) async -> CacheChange? {
         while true {
             let (change, bell) = state.withLock { state -> (CacheChange?, OneShot<Void>?) in
@@ -121,7 +121,7 @@ final class CacheCore: Sendable {
                 return (change, nil)
             }
             guard let bell else { return change }
-            // Throws only when cancelled.
+            // The wait throws only when the task is cancelled.
             guard (try? await bell.wait()) != nil else { return nil }
         }
     }

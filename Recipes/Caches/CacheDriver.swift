@@ -4,9 +4,9 @@ import ConclaveSystem
 
 /// Performs the actions of a ``CacheMachine`` with a client until the session is over or its task is cancelled.
 struct CacheDriver: ~Copyable {
-    /// How changes are noticed.
+    /// The kind of watch with which the cache detects changes.
     enum Noticing: Sendable {
-        /// One persistent watch, recursive unless only one node is kept.
+        /// One persistent recursive watch on the cache's root.
         case persistent
         /// A one-shot watch for each node; for servers that refuse persistent watches, and for single nodes.
         case oneShot
@@ -33,7 +33,7 @@ struct CacheDriver: ~Copyable {
         machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: noticing == .oneShot)
     }
 
-    /// Starts the driver; the task ends with the last session.
+    /// Starts the driver in a task, which runs until it is cancelled or no further session follows.
     static func start(
         _ sessions: any SessionSource, _ core: CacheCore, _ scope: CacheMachine.Scope, _ limits: CacheLimits,
         noticing: Noticing = .persistent
@@ -50,14 +50,14 @@ struct CacheDriver: ~Copyable {
         }
     }
 
-    /// What is known stays, and is read again.
+    /// Switches to a new session. The cached nodes are kept, and the next `run` reads them all again.
     private mutating func goOn(with next: ZooKeeperClient) {
         client = next
         inbox = CacheInbox(limit: limits.nodes)
         isWatching = false
     }
 
-    /// Returns why it has ended; `nil` when the task was cancelled.
+    /// Keeps the cache current on one session. Returns the error that stopped it, or `nil` if the task was cancelled.
     private mutating func run() async -> ZooKeeperError? {
         let inbox = inbox
         let client = client
@@ -69,12 +69,12 @@ struct CacheDriver: ~Copyable {
                     isObserving.fire(())
                     if state == .suspended { inbox.interrupt() }
                 }
-                // After the last state: wakes the loop, whose next request tells why the session is over.
+                // The session has ended. Wake the main loop, whose next request fails with the reason.
                 isObserving.fire(())
                 inbox.interrupt()
             }
-            // What is read before somebody looks out for a suspension could grow old without being noticed. Throws only
-            // when cancelled.
+            // Read nothing until the task above observes the session's state, or a disconnection could leave data stale
+            // unnoticed. The wait throws only on cancellation.
             guard (try? await isObserving.wait()) != nil else { return nil }
             while true {
                 do throws(ZooKeeperError) {
@@ -85,7 +85,7 @@ struct CacheDriver: ~Copyable {
                     perform(.disconnected)
                     switch error.code {
                     case .noWatcher, .throttled:
-                        // Somebody removed the watch, or events came faster than they were taken: armed anew.
+                        // The watch was removed, or its event buffer overflowed, so set the watch again.
                         isWatching = false
                     default:
                         guard error.code.isWorthReconnecting else { return error }
@@ -98,7 +98,8 @@ struct CacheDriver: ~Copyable {
         }
     }
 
-    /// Arms the persistent watch and hands on what it sees.
+    /// Sets the persistent watch and forwards its events to the inbox. Falls back to one-shot watches if the server
+    /// rejects it.
     private mutating func watch(_ group: inout DiscardingTaskGroup) async throws(ZooKeeperError) {
         guard case .persistent = noticing else { return }
         let watch: PersistentWatch
@@ -107,7 +108,8 @@ struct CacheDriver: ~Copyable {
         } catch {
             let isTemporary = error.code.isWorthReconnecting || error.code == .throttled
             if isTemporary || error.code == .cancelled || error.isSessionOver { throw error }
-            // Servers refuse with different codes: Apache's `WatchManagerOptimized` answers `marshallingError`.
+            // Treat any other error as lack of support, because the codes vary: Apache's `WatchManagerOptimized`
+            // replies `marshallingError`.
             perform(.disconnected)
             noticing = .oneShot
             machine.isOneShot = true
@@ -124,7 +126,8 @@ struct CacheDriver: ~Copyable {
         }
     }
 
-    /// Reads everything and then whatever is noticed, for as long as the connection or another one lasts.
+    /// Reads all nodes, and then each node that a watch reports. Ends only by throwing, for example when the connection
+    /// is lost.
     private mutating func follow(_ group: inout DiscardingTaskGroup) async throws(ZooKeeperError) {
         var looks = perform(.armed)
         while true {
@@ -144,14 +147,15 @@ struct CacheDriver: ~Copyable {
         return ZooKeeperError(.quotaExceeded, path: core.path, message: message)
     }
 
-    /// - Returns: what to read now, if nothing is being read.
+    /// Passes the inbox's events to the machine, and returns the next batch of reads if the machine starts one.
     private mutating func take(_ delivery: CacheInbox.Delivery) throws(ZooKeeperError) -> [CacheMachine.Look]? {
         if let error = delivery.watchEnd { throw error }
         if delivery.isInterrupted { throw ZooKeeperError(.connectionLoss, path: core.path) }
         return perform(.noticed(delivery.noticed))
     }
 
-    /// - Returns: what to read next, if the machine asks for it.
+    /// Passes an event to the machine and applies the resulting changes. Returns the next batch of reads, if there is
+    /// one.
     @discardableResult
     private mutating func perform(_ event: CacheMachine.Event) -> [CacheMachine.Look]? {
         var looks: [CacheMachine.Look]?
@@ -173,7 +177,7 @@ struct CacheDriver: ~Copyable {
 
     // MARK: - Reading
 
-    /// Makes looks all at once, on one connection.
+    /// Performs a batch of reads concurrently, and returns the results in the order of the batch.
     private func read(
         _ looks: [CacheMachine.Look], _ group: inout DiscardingTaskGroup
     ) async throws(ZooKeeperError) -> [CacheMachine.Finding] {
@@ -191,7 +195,7 @@ struct CacheDriver: ~Copyable {
         return answers.map(\.finding)
     }
 
-    /// Hands on what a one-shot watch sees. It stays armed over reconnections, and ends with the session.
+    /// Forwards a one-shot watch's event to the inbox. The watch survives reconnections, and ends with the session.
     private func wait(for watch: Watch, _ key: CacheInbox.WatchKey, _ group: inout DiscardingTaskGroup) {
         let inbox = inbox
         group.addTask {
@@ -201,7 +205,8 @@ struct CacheDriver: ~Copyable {
                 inbox.notice(key.path.text)
             } catch {
                 inbox.disarm(key)
-                // Somebody removed it; else the session is over or the cache closed, which is told elsewhere.
+                // If the watch was removed, read the node again to set a new one. Other errors mean that the session or
+                // the cache has ended, which `run` handles.
                 if error.code == .noWatcher { inbox.notice(key.path.text) }
             }
         }
@@ -209,7 +214,7 @@ struct CacheDriver: ~Copyable {
 }
 
 extension SessionState {
-    /// Why nothing can be asked any more.
+    /// The error code to report for a session that has ended in this state.
     fileprivate var endCode: ZooKeeperError.Code {
         switch self {
         case .closed: .closed
@@ -219,7 +224,8 @@ extension SessionState {
     }
 }
 
-/// The answer to the look at a place in a batch. Swift 6.3 has miscompiled a tuple here in optimised code.
+/// The result of a read, with its index in the batch. It is a struct because Swift 6.3 has miscompiled a tuple here in
+/// optimised code.
 private struct PlacedAnswer: Sendable {
     let place: Int
     let answer: CacheReader.Answer

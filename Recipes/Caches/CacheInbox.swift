@@ -2,20 +2,20 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// What the watches and the session of a cache have told since it was last looked at. Bounded: each path once, and
-/// beyond the limit only that there was something.
+/// Collects a cache's watch events and disconnections until the driver takes them. Its size is bounded: each path is
+/// stored once, and beyond the limit it only records that everything must be read again.
 final class CacheInbox: Sendable {
     struct Delivery: Sendable {
         var noticed: [String] = []
-        /// The connection was lost, or more was noticed than can be kept: everything must be read again.
+        /// Whether everything must be read again, because the connection was lost or the inbox overflowed.
         var isInterrupted = false
-        /// The watch sees nothing more.
+        /// The error that ended the persistent watch, if it has ended.
         var watchEnd: ZooKeeperError?
 
         var isEmpty: Bool { noticed.isEmpty && !isInterrupted && watchEnd == nil }
     }
 
-    /// A one-shot watch that is armed.
+    /// Identifies a one-shot watch by its path and kind.
     struct WatchKey: Hashable, Sendable {
         let path: NodeName
         let isForChildren: Bool
@@ -66,15 +66,15 @@ final class CacheInbox: Sendable {
         }.fire(())
     }
 
-    /// Whether a watch has to be armed; it counts as armed from now on.
+    /// Records a watch as set. Returns `true` if it was not set before, in which case the caller must set it.
     func arm(_ key: WatchKey) -> Bool { state.withLock { $0.armed.insert(key).inserted } }
 
     func disarm(_ key: WatchKey) { state.withLock { _ = $0.armed.remove(key) } }
 
-    /// Whatever there is, which may be nothing.
+    /// Removes and returns the collected events without waiting. The result may be empty.
     func take() -> Delivery { state.withLock { $0.take() } }
 
-    /// Waits until there is something; `nil` when the task is cancelled.
+    /// Waits until there are events and returns them; returns `nil` if the task is cancelled.
     func next() async -> Delivery? {
         while true {
             let (delivery, bell) = state.withLock { state -> (Delivery, OneShot<Void>) in
@@ -83,7 +83,7 @@ final class CacheInbox: Sendable {
                 return (delivery, state.bell)
             }
             if !delivery.isEmpty { return delivery }
-            // Throws only when cancelled.
+            // The wait throws only when the task is cancelled.
             guard (try? await bell.wait()) != nil else { return nil }
         }
     }

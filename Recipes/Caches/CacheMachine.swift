@@ -1,11 +1,12 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Keeps a copy of nodes in step with the server: what was noticed in, what to read and what has changed out.
+/// The state machine that keeps a cache in step with the server. It takes watch events and read results, and returns
+/// the nodes to read and the changes to publish.
 ///
-/// Events of watches say only where to look; what is there is told by a read, so neither lost, doubled nor reordered
-/// events can do harm. One batch of reads is under way at a time, and a server's answers never go back in time, so an
-/// answer is at least as new as everything noticed before it was asked for.
+/// A watch event only says which node to read, and the read supplies the content, so lost, duplicated or reordered
+/// events cannot put wrong data into the cache. One batch of reads is in flight at a time, and a server's replies never
+/// go back in time, so a reply is at least as new as every event received before its request was sent.
 ///
 /// ```
 /// armed ──▶ read the root, what is below it, … ──nothing left──▶ current ──noticed──▶ read ──▶ current
@@ -13,7 +14,7 @@ import ConclaveCore
 ///   └─────────────────────────── disconnected: stale ◀──────────────┘
 /// ```
 package struct CacheMachine: Sendable {
-    /// What is copied.
+    /// The nodes that the cache holds, relative to its root.
     package enum Scope: Hashable, Sendable {
         /// The node itself.
         case node
@@ -23,10 +24,10 @@ package struct CacheMachine: Sendable {
         case subtree
     }
 
-    /// What to read of a node.
+    /// A request to read one node.
     package struct Look: Hashable, Sendable {
         private let node: NodeName
-        /// Whether its children are listed too.
+        /// Whether the node's children are listed too.
         package let listsChildren: Bool
 
         package var path: String { node.text }
@@ -38,31 +39,31 @@ package struct CacheMachine: Sendable {
     }
 
     package enum Finding: Hashable, Sendable {
-        /// Children as they were listed; `nil` if that was not asked for.
+        /// The node exists. `children` is `nil` if no listing was requested.
         case found(NodeData, children: [String]?)
-        /// It is not there, or must not be read.
+        /// The node does not exist, or this client may not read it.
         case missing
     }
 
     package enum Event: Hashable, Sendable {
-        /// From now on changes are noticed; what was before is not known.
+        /// Watches report changes from now on. Earlier changes are unknown, so everything must be read.
         case armed
-        /// Something happened at these paths.
+        /// Watches have reported events at these paths.
         case noticed([String])
-        /// What the looks of the last batch have found, in their order.
+        /// The results of the last batch of reads, in the order of the batch.
         case read([Finding])
         case disconnected
     }
 
     package enum Action: Equatable, Sendable {
-        /// Make these looks; answered by ``Event/read(_:)``.
+        /// Perform these reads, and report the results with ``Event/read(_:)``.
         case read([Look])
         case added(CachedNode)
         case changed(CachedNode)
         case removed(CachedNode)
         case becameCurrent
         case becameStale
-        /// More than the limits allow.
+        /// The cache has exceeded its limit of nodes or bytes.
         case overflowed
     }
 
@@ -77,7 +78,7 @@ package struct CacheMachine: Sendable {
     private let root: String
     private let scope: Scope
     private let limits: CacheLimits
-    /// Whether each event of a watch uses it up, so that children are listed again with every look.
+    /// Whether the watches are one-shot. If so, every read lists the children again in order to renew the child watch.
     var isOneShot: Bool
     private var nodes: [NodeName: Known] = [:]
     private var nodeCount = 0
@@ -96,7 +97,7 @@ package struct CacheMachine: Sendable {
         self.isOneShot = isOneShot
     }
 
-    /// Takes one event and says what to do, in this order.
+    /// Handles one event, and returns the actions to perform in order.
     package mutating func handle(_ event: Event) -> [Action] {
         guard !hasOverflowed else { return [] }
         var actions: [Action] = []
@@ -134,7 +135,7 @@ package struct CacheMachine: Sendable {
         return actions
     }
 
-    // MARK: - What to look at
+    // MARK: - Scheduling reads
 
     private mutating func restart() {
         forgetQueue()
@@ -153,11 +154,11 @@ package struct CacheMachine: Sendable {
         let isKnown = nodes[NodeName(path)] != nil
         let listsChildren = isListed && (isOneShot || !isKnown || depth == 0 && scope == .children)
         enqueue(Look(path: path, listsChildren: listsChildren))
-        // More places than nodes are allowed: looking everywhere is less work than looking at each.
+        // More reads are queued than the cache may hold nodes, so a full reload is cheaper.
         if queue.count > limits.nodes { restart() }
     }
 
-    /// How far below the root it is; `nil` if it is not copied.
+    /// Returns the depth of a path below the root; `nil` if the path is outside the cache's scope.
     private func depth(of path: String) -> Int? {
         if path.isSameNode(as: root) { return 0 }
         let prefix = root == "/" ? "/" : root + "/"
@@ -171,7 +172,7 @@ package struct CacheMachine: Sendable {
     }
 
     private mutating func enqueue(_ look: Look) {
-        // A pin is nobody's data.
+        // Skip pin nodes, which hold no user data and only keep a container from being removed.
         guard look.path.isSameNode(as: root) || Self.split(look.path).name.text != LastingNode.pinName else { return }
         if queued.insert(look).inserted { queue.append(look) }
     }
@@ -191,7 +192,7 @@ package struct CacheMachine: Sendable {
         actions.append(.read(underWay))
     }
 
-    // MARK: - What was found
+    // MARK: - Applying results
 
     private mutating func take(_ finding: Finding, of look: Look, into actions: inout [Action]) {
         switch finding {
@@ -204,7 +205,8 @@ package struct CacheMachine: Sendable {
         }
     }
 
-    /// Enters a node with its parent; if that is not known, it is looked at first and leads here again.
+    /// Adds a node to its parent's set of children. If the parent is not cached, returns `false` and schedules a
+    /// listing of the parent, which finds the node again.
     private mutating func link(_ path: String) -> Bool {
         let (parent, name) = Self.split(path)
         guard nodes[parent] != nil else {
@@ -227,7 +229,7 @@ package struct CacheMachine: Sendable {
             actions.append(.added(node))
             return
         }
-        // An ensemble that was set up anew uses the same zxids again.
+        // Compare the modification time too, because a rebuilt ensemble reuses zxids.
         guard
             old.stat.mzxid != node.stat.mzxid || old.stat.czxid != node.stat.czxid || old.stat.mtime != node.stat.mtime
         else { return }
@@ -236,12 +238,12 @@ package struct CacheMachine: Sendable {
         actions.append(.changed(node))
     }
 
-    /// Looks at every child that is there, and forgets those that are not.
+    /// Schedules reads of the listed children, and forgets cached children that are no longer listed.
     private mutating func compare(_ names: [String], below path: String, into actions: inout [Action]) {
         let isListed = scope == .subtree
         for name in names {
             let child = NodePath.text(of: name, below: path)
-            // With every event its own watch, known children are looked at when their own watches say so.
+            // With one-shot watches, each cached child has its own watch and is read only when that watch fires.
             if isOneShot, isCurrent, nodes[NodeName(child)] != nil { continue }
             enqueue(Look(path: child, listsChildren: isListed))
         }
@@ -271,7 +273,7 @@ package struct CacheMachine: Sendable {
         nodes[parent]?.children.remove(name)
     }
 
-    // MARK: - Arithmetic
+    // MARK: - Helpers
 
     private static func size(of node: CachedNode) -> Int { node.path.utf8.count + node.bytes.count }
 

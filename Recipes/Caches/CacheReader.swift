@@ -1,18 +1,18 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Makes one look at a node, and arms one-shot watches where those are what notices changes.
+/// Reads one node for a cache, and sets one-shot watches if the cache uses them.
 struct CacheReader: Sendable {
-    /// What a look has brought.
+    /// The result of reading one node, and the watches that the read has set.
     struct Answer: Sendable {
         var finding: CacheMachine.Finding
         var armed: [(key: CacheInbox.WatchKey, watch: Watch)] = []
-        /// Why the look was not completed. The watches that it has armed until then must still be waited for.
+        /// The error that interrupted the read. Watches set before the error must still be awaited.
         var failure: ZooKeeperError?
     }
 
     let client: ZooKeeperClient
-    /// Knows which watches are armed; `nil` where a persistent watch notices everything.
+    /// Tracks which one-shot watches are set; `nil` if the cache uses a persistent watch.
     let inbox: CacheInbox?
     let root: String
 
@@ -21,7 +21,8 @@ struct CacheReader: Sendable {
         do throws(ZooKeeperError) {
             while true {
                 guard let data = try await data(at: look.path, &answer) else {
-                    // Only the root is waited for; the listing of its parent tells of every other node.
+                    // Only a missing root needs a watch for its creation. Any other node shows up in its parent's
+                    // listing.
                     guard inbox != nil, look.path.isSameNode(as: root), try await !armExistence(&answer) else {
                         return answer
                     }
@@ -35,7 +36,7 @@ struct CacheReader: Sendable {
             answer.finding = .missing
             return answer
         } catch let error where error.code == .noAuth && !look.path.isSameNode(as: root) {
-            // What must not be read is not there for this client.
+            // A node that this client may not read is treated as missing.
             answer.finding = .missing
             return answer
         } catch {
@@ -74,13 +75,13 @@ struct CacheReader: Sendable {
         }
     }
 
-    /// - Returns: whether the node does still not exist, and its creation will be seen.
+    /// Watches for the creation of the root, and returns whether the root is still missing.
     private func armExistence(_ answer: inout Answer) async throws(ZooKeeperError) -> Bool {
         let key = CacheInbox.WatchKey(path: NodeName(root), isForChildren: false)
         guard let inbox, inbox.arm(key) else { return true }
         do throws(ZooKeeperError) {
             let (stat, watch) = try await client.watchExists(root)
-            // A watch on a node that exists again sees its next change as well.
+            // Keep the watch even if the root exists by now, because it also reports the root's next change.
             answer.armed.append((key, watch))
             return stat == nil
         } catch {

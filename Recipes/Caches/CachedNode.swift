@@ -2,34 +2,32 @@ public import ConclaveCore
 
 /// A node as a cache has last read it.
 public struct CachedNode: Hashable, Sendable {
-    /// The whole path.
+    /// The node's full path.
     public let path: String
-    /// The data; empty for none.
+    /// The node's data, which is empty if the node has none.
     public let bytes: [UInt8]
-    /// The node's facts when its data was last read. Those about children are not kept up to date.
+    /// The node's `Stat` from when its data was last read. The fields about children are not kept up to date.
     public let stat: Stat
 
-    /// Joins path, data and facts.
+    /// Creates a cached node.
     public init(path: String, bytes: [UInt8], stat: Stat) {
         self.path = path
         self.bytes = bytes
         self.stat = stat
     }
 
-    /// What stands after the last slash.
+    /// The last component of the path.
     public var name: Substring {
         let slash = path.utf8.lastIndex(of: UInt8(ascii: "/"))
         return path[(slash.map(path.utf8.index(after:)) ?? path.startIndex)...]
     }
 
-    /// The data as a typed value.
-    ///
-    /// - Throws: what is wrong with it.
+    /// Decodes the data as a typed value, and throws the decoding error if the data is invalid.
     public func value<Value: ConfigurationValue>(as type: Value.Type = Value.self) throws -> Value {
         try Value(configurationBytes: bytes)
     }
 
-    /// The same for a value that is `Codable`; see ``ConfigurationValue``.
+    /// Decodes the data as a `Codable` value; see ``ConfigurationValue``.
     @_disfavoredOverload
     public func value<Value: Codable & Sendable>(as type: Value.Type = Value.self) throws -> Value {
         try ValueCoding.codableConfiguration.value(bytes)
@@ -38,11 +36,11 @@ public struct CachedNode: Hashable, Sendable {
 
 /// How up to date a cache is.
 public enum CacheStatus: Equatable, Sendable {
-    /// Not everything has been read yet.
+    /// The initial load is not complete yet.
     case filling
-    /// Everything has been read, and the server tells of every change.
+    /// All nodes have been read, and watches report every change.
     case current
-    /// The connection was lost at this moment: what changes is not seen until everything has been read again.
+    /// The connection was lost at this time. The content may be outdated until all nodes have been read again.
     case stale(since: ContinuousClock.Instant)
     /// The cache is not kept up to date any more: `nil` if it was closed, otherwise the reason.
     case ended(ZooKeeperError?)
@@ -50,11 +48,11 @@ public enum CacheStatus: Equatable, Sendable {
 
 /// A change of a cache.
 public enum CacheChange: Equatable, Sendable {
-    /// A node that was not there.
+    /// A node was added to the cache.
     case added(CachedNode)
-    /// New data, or a node that was deleted and made again: then its `czxid` is another.
+    /// A node has new data, or was deleted and recreated, in which case its `czxid` differs.
     case changed(CachedNode)
-    /// A node is gone; as it was last.
+    /// A node was deleted. The value is its last cached state.
     case removed(CachedNode)
     /// The status of the cache has changed.
     case status(CacheStatus)
@@ -62,12 +60,12 @@ public enum CacheChange: Equatable, Sendable {
 
 /// The limits of a cache.
 public struct CacheLimits: Hashable, Sendable {
-    /// The most nodes (default: 1,000,000).
+    /// The maximum number of nodes (default: 1,000,000).
     public var nodes: Int
-    /// The most bytes of paths and data together (default: 1 GiB).
+    /// The maximum total size of paths and data, in bytes (default: 1 GiB).
     public var bytes: Int
 
-    /// Sets both; a cache that would have to keep more ends with `quotaExceeded`.
+    /// Creates limits. A cache that exceeds either limit ends with `quotaExceeded`.
     public init(nodes: Int = 1_000_000, bytes: Int = 1 << 30) {
         self.nodes = max(1, nodes)
         self.bytes = max(1, bytes)

@@ -2,8 +2,8 @@ import ConclaveCore
 
 /// Changes that a reader has not taken yet: at most one for each node, and the latest status.
 ///
-/// So a reader that is slow costs no more than the cache itself, and sees for each node the step from what it has seen
-/// to what is there now.
+/// A slow reader therefore needs no more memory than the cache itself. For each node, it gets one change that leads
+/// from the state it last saw to the current state.
 package struct ChangeBuffer: Sendable {
     private var entries: [CacheChange?] = []
     private var places: [NodeName: Int] = [:]
@@ -15,7 +15,7 @@ package struct ChangeBuffer: Sendable {
     /// How many nodes have a change that was not taken.
     package var count: Int { places.count }
 
-    /// Adds a change, joined with one of the same node that was not taken yet.
+    /// Adds a change, merging it with any pending change of the same node.
     package mutating func add(_ change: CacheChange) {
         switch change {
         case .status(let new): status = new
@@ -25,7 +25,7 @@ package struct ChangeBuffer: Sendable {
         }
     }
 
-    /// Takes the oldest change; the status comes when there is no other.
+    /// Removes and returns the oldest change. The status is returned only when no node changes remain.
     package mutating func take() -> CacheChange? {
         while head < entries.count {
             defer { head += 1 }
@@ -54,7 +54,7 @@ package struct ChangeBuffer: Sendable {
             switch (old, new) {
             case (.added, .changed), (.added, .added): .added(node)
             case (.added, .removed): nil
-            // Seen, gone and there again: another incarnation of what was seen.
+            // The reader knows the node, which was then deleted and recreated, so report it as changed.
             case (.removed, .added), (.removed, .changed): .changed(node)
             case (.changed, .added): .changed(node)
             case (_, _): new
@@ -63,7 +63,8 @@ package struct ChangeBuffer: Sendable {
         if joined == nil { places[NodeName(node.path)] = nil }
     }
 
-    /// Takes out what was taken and what was erased, so that the array stays in proportion to what is in it.
+    /// Removes the empty slots of delivered and cancelled changes, so that the array stays proportional to the pending
+    /// changes.
     private mutating func compact() {
         guard entries.count > 64, entries.count > 2 * places.count else { return }
         entries = entries.filter { $0 != nil }

@@ -12,18 +12,18 @@ public import ConclaveCore
 /// - **Guarantee**: each child may be slightly old, but never goes back to an older version. A change arrives within
 ///   one round trip of the server's notification. Versions in between may be skipped, and different children may be
 ///   from different moments.
-/// - **Staleness, session loss, end, cancellation**: as ``NodeCache``.
+/// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
 /// - **Watches**: one persistent recursive watch; on servers older than 3.6 one for each child and one for the list. Do
 ///   not arm one-shot watches at the same path with the same client: Apache 3.8 then forgets the persistent one
 ///   (ZOOKEEPER-4466).
 /// - **Cost**: see `docs/Caches.md`.
-/// - **Limits**: ``CacheLimits``; more than that ends it with `quotaExceeded`.
+/// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.
 public final class ChildrenCache: Sendable {
     private let core: CacheCore
     private let task: Task<Void, Never>
 
-    /// Begins to follow the children of a node, which need not exist.
+    /// Starts caching the children of a node, which need not exist.
     public init(_ client: any SessionSource, at path: String, limits: CacheLimits = CacheLimits()) {
         core = CacheCore(path: path, of: client)
         task = CacheDriver.start(client, core, .children, limits)
@@ -45,15 +45,15 @@ public final class ChildrenCache: Sendable {
 
     /// Returns when all children have been read once.
     ///
-    /// - Throws: `deadlineExceeded`, `cancelled`, or why the cache has ended.
+    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that ended the cache.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
         try await core.waitUntilFilled(timeout: timeout)
     }
 
-    /// The children that are there, then each change.
+    /// A sequence that yields the current children, and then each change.
     public var changes: CacheChanges { CacheChanges(core: core) }
 
-    /// Stops following. What has been read stays readable.
+    /// Stops updating the cache. The cached content stays readable.
     public func close() async {
         task.cancel()
         await task.value

@@ -15,14 +15,15 @@ public import ConclaveCore
 ///   noticed until everything has been read again; values stay readable.
 /// - **Session loss**: ``status`` becomes ``CacheStatus/ended(_:)``, readers of ``changes`` throw; values
 ///   stay readable. With an `EnsembleClient` they are stale until the next session has read them again.
-/// - **End**: ``close()``, or when the last reference goes. **Cancellation** ends waits and readers only.
+/// - **Closing**: the cache stops on ``close()``, or when its last reference is released. **Cancellation** ends only
+///   waits and iterations.
 /// - **Cost**: see `docs/Caches.md`.
 /// - **Source**: Curator's `NodeCache`.
 public final class NodeCache: Sendable {
     private let core: CacheCore
     private let task: Task<Void, Never>
 
-    /// Begins to follow a node, which need not exist.
+    /// Starts caching a node, which need not exist.
     public init(_ client: any SessionSource, at path: String) {
         core = CacheCore(path: path, of: client)
         task = CacheDriver.start(client, core, .node, CacheLimits(), noticing: .oneShot)
@@ -36,17 +37,17 @@ public final class NodeCache: Sendable {
     /// How up to date the content is.
     public var status: CacheStatus { core.status }
 
-    /// Returns when the node has been looked at once.
+    /// Waits until the first read of the node has completed.
     ///
-    /// - Throws: `deadlineExceeded`, `cancelled`, or why the cache has ended.
+    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that ended the cache.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
         try await core.waitUntilFilled(timeout: timeout)
     }
 
-    /// The node if there is one, then each change.
+    /// A sequence that yields the node if it exists, and then each change.
     public var changes: CacheChanges { CacheChanges(core: core) }
 
-    /// Stops following. What has been read stays readable.
+    /// Stops updating the cache. The cached content stays readable.
     public func close() async {
         task.cancel()
         await task.value

@@ -12,16 +12,16 @@ public import ConclaveCore
 /// - **Guarantee**: each node may be slightly old, but never goes back to an older version. A change arrives within one
 ///   round trip of the server's notification. Versions in between may be skipped, and different nodes may be from
 ///   different moments.
-/// - **Staleness, session loss, end, cancellation**: as ``NodeCache``.
-/// - **Watches**: as ``ChildrenCache``; on servers older than 3.6 two for each node.
+/// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
+/// - **Watches**: the same as for ``ChildrenCache``, but two for each node on servers older than 3.6.
 /// - **Cost**: see `docs/Caches.md`.
-/// - **Limits**: ``CacheLimits``; more than that ends it with `quotaExceeded`.
+/// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `TreeCache` and `CuratorCache`.
 public final class SubtreeCache: Sendable {
     private let core: CacheCore
     private let task: Task<Void, Never>
 
-    /// Begins to follow a node, which need not exist, and everything below it.
+    /// Starts caching a node, which need not exist, and everything below it.
     public init(_ client: any SessionSource, at path: String, limits: CacheLimits = CacheLimits()) {
         core = CacheCore(path: path, of: client)
         task = CacheDriver.start(client, core, .subtree, limits)
@@ -43,15 +43,15 @@ public final class SubtreeCache: Sendable {
 
     /// Returns when all nodes have been read once.
     ///
-    /// - Throws: `deadlineExceeded`, `cancelled`, or why the cache has ended.
+    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that ended the cache.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
         try await core.waitUntilFilled(timeout: timeout)
     }
 
-    /// The nodes that are there, then each change.
+    /// A sequence that yields the current nodes, and then each change.
     public var changes: CacheChanges { CacheChanges(core: core) }
 
-    /// Stops following. What has been read stays readable.
+    /// Stops updating the cache. The cached content stays readable.
     public func close() async {
         task.cancel()
         await task.value

@@ -1,15 +1,15 @@
-/// A command as a client of a ``CommandChannel`` gets it.
+/// A command that a client of a ``CommandChannel`` has received.
 public struct Command: Hashable, Sendable {
-    /// Its place among all commands of the channel; each is greater than those before.
+    /// The command's sequence number, which is greater than the numbers of all earlier commands in the channel.
     public let number: Int32
-    /// What is to be done.
+    /// The command's payload.
     public let data: [UInt8]
-    /// When it was published: milliseconds since 1970, by the leader's clock.
+    /// When the command was published, in milliseconds since 1970 by the leader's clock.
     public let publishedMilliseconds: Int64
-    /// Whether an earlier run of this client had begun with it and did not get to its acknowledgement: what it did then
-    /// is not known.
+    /// Whether an earlier run of this client started the command without acknowledging it. That run may have executed
+    /// any part of the command.
     public let isRepeated: Bool
-    /// How many earlier commands were removed before this client had got to them.
+    /// How many earlier commands were removed before this client reached them.
     public let missed: Int
 
     package init(number: Int32, data: [UInt8], publishedMilliseconds: Int64, isRepeated: Bool, missed: Int) {
@@ -20,29 +20,29 @@ public struct Command: Hashable, Sendable {
         self.missed = missed
     }
 
-    /// What is to be done, as text.
+    /// The command's payload, decoded as UTF-8.
     public var text: String { String(decoding: data, as: UTF8.self) }
 }
 
-/// The result of a command at one client: the JSON in its acknowledgement.
+/// The result of a command at one client, stored as JSON in that client's acknowledgement.
 public struct CommandResult: Codable, Hashable, Sendable, ConfigurationValue {
-    /// A text for people or programs.
+    /// The text that the client's handler returned, or the description of its error.
     public var text: String
     /// Whether the command failed.
     public var failed: Bool
 
-    /// A result.
+    /// Creates a result.
     public init(_ text: String = "", failed: Bool = false) {
         self.text = text
         self.failed = failed
     }
 }
 
-/// How far a client is: what its persistent node holds, as JSON.
+/// A client's position in the channel, stored as JSON in the client's persistent node.
 package struct CommandProgress: Codable, Hashable, Sendable, ConfigurationValue {
-    /// The last command that was done, or skipped; -1 before the first.
+    /// The number of the last command that was acknowledged or skipped; -1 before the first.
     package var applied: Int32
-    /// The command that was begun last.
+    /// The number of the last command that was started.
     package var started: Int32
 
     package init(applied: Int32, started: Int32) {
@@ -55,35 +55,35 @@ package struct CommandProgress: Codable, Hashable, Sendable, ConfigurationValue 
 public struct CommandStatus: Hashable, Sendable {
     /// One client's acknowledgement.
     public struct Acknowledgement: Hashable, Sendable {
-        /// The client.
+        /// The client's name.
         public let client: String
-        /// What it says; `nil` if its node holds something else.
+        /// The result that the client reported; `nil` if the acknowledgement cannot be decoded.
         public let result: CommandResult?
-        /// When it was done: milliseconds since 1970, by the leader's clock.
+        /// When the client acknowledged the command, in milliseconds since 1970 by the leader's clock.
         public let milliseconds: Int64
     }
 
     /// A client that has not acknowledged yet.
     public struct Pending: Hashable, Sendable {
-        /// The client.
+        /// The client's name.
         public let client: String
-        /// Whether it is online.
+        /// Whether the client is online.
         public let isOnline: Bool
-        /// Whether it has begun.
+        /// Whether the client has started the command.
         public let hasStarted: Bool
     }
 
-    /// Its number.
+    /// The command's sequence number.
     public let number: Int32
-    /// What is to be done.
+    /// The command's payload.
     public let data: [UInt8]
-    /// When it was published: milliseconds since 1970, by the leader's clock.
+    /// When the command was published, in milliseconds since 1970 by the leader's clock.
     public let publishedMilliseconds: Int64
-    /// Who has done it, sorted by name.
+    /// The acknowledgements so far, sorted by client name.
     public let acknowledged: [Acknowledgement]
-    /// Who has yet to do it, sorted by name.
+    /// The clients that have not acknowledged the command yet, sorted by name.
     public let pending: [Pending]
 
-    /// Whether every client has done it.
+    /// Whether every client has acknowledged the command.
     public var isComplete: Bool { pending.isEmpty }
 }

@@ -4,13 +4,13 @@ public import ConclaveCore
 extension CommandChannel {
     /// A client that has used the channel.
     public struct Client: Hashable, Sendable {
-        /// Its name.
+        /// The client's name.
         public let name: String
-        /// The number of the last command that it acknowledged or was too late for; -1 before the first.
+        /// The number of the last command that the client acknowledged or skipped; -1 before the first.
         public let applied: Int32
-        /// The number of the command that it began last.
+        /// The number of the last command that the client started.
         public let started: Int32
-        /// Whether it is online.
+        /// Whether the client is online.
         public let isOnline: Bool
     }
 
@@ -36,7 +36,7 @@ extension CommandChannel {
         return try await status(of: name, among: try await clients())
     }
 
-    /// The state of the newest commands, in their order.
+    /// Returns the status of the newest `limit` commands, oldest first.
     ///
     /// - Cost: two requests for each command.
     public func statuses(limit: Int = 100) async throws(ZooKeeperError) -> [CommandStatus] {
@@ -75,9 +75,9 @@ extension CommandChannel {
 
     // MARK: - Retention
 
-    /// Removes a command and its acknowledgements; clients that have not begun with it will not.
+    /// Removes a command and its acknowledgements. Clients that have not started the command will skip it.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: whether the command existed.
     @discardableResult
     public func withdraw(_ number: Int32) async throws(ZooKeeperError) -> Bool {
         guard let name = try await command(number) else { return false }
@@ -87,7 +87,7 @@ extension CommandChannel {
 
     /// Removes the oldest commands with their acknowledgements.
     ///
-    /// Clients that have not got to them count them in ``Command/missed``.
+    /// Clients that have not reached those commands count them in ``Command/missed``.
     ///
     /// - Returns: how many were removed.
     @discardableResult
@@ -97,9 +97,9 @@ extension CommandChannel {
         return old.count
     }
 
-    /// Removes what is known of a client that will not come back, so that no command waits for it.
+    /// Removes the record of a client that will not come back, so that no command waits for that client.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: whether the record existed.
     @discardableResult
     public func forget(_ name: String) async throws(ZooKeeperError) -> Bool {
         try NodeName(name).check(as: "a client", at: path)
@@ -122,7 +122,7 @@ extension CommandChannel {
             } catch let error where error.code == .noNode {
                 return
             } catch let error where error.code == .notEmpty && error.path == node {
-                // Somebody acknowledged it in between.
+                // A client acknowledged the command after the listing, so try again.
             }
         }
         throw ZooKeeperError(.notEmpty, path: node, message: "new acknowledgements kept arriving during the removal")
@@ -130,14 +130,15 @@ extension CommandChannel {
 
     // MARK: - Names
 
-    /// The commands that are kept, in their order.
+    /// Returns the names of the stored commands, oldest first.
     func commands() async throws(ZooKeeperError) -> [ContenderName] {
         try await names(below: commandsPath).compactMap(Self.command(named:)).sorted()
     }
 
-    /// Reads a child's name; `nil` if it is not that of a command.
+    /// Parses a child's name; returns `nil` if the child is not a command.
     ///
-    /// A node with a number beyond the last is none: its publisher removes it and throws, and the number may come again.
+    /// A node whose sequence number is out of range is not a command: its publisher deletes it and throws, and the
+    /// number may be issued again.
     static func command(named text: String) -> ContenderName? {
         ContenderName(text).flatMap { (0...ContenderName.lastSequence).contains($0.sequence) ? $0 : nil }
     }
@@ -152,15 +153,15 @@ extension CommandChannel {
 
     // MARK: - Following
 
-    /// Follows a command: where it stands now, then again at each acknowledgement, until every client has done it or
-    /// the command is removed.
+    /// Returns a sequence that yields a command's current status, and a new status after each acknowledgement, until
+    /// every client has acknowledged the command or it is removed.
     ///
     /// Ends also when the iterating task is cancelled; throws when the session is over.
     public func progress(of number: Int32) -> Progress { Progress(channel: self, number: number) }
 
     /// The sequence behind ``CommandChannel/progress(of:)``.
     public struct Progress: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = CommandStatus
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
@@ -168,10 +169,10 @@ extension CommandChannel {
         let channel: CommandChannel
         let number: Int32
 
-        /// Starts to follow.
+        /// Creates an iterator that starts with the command's current status.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(channel: channel, number: number) }
 
-        /// One observer.
+        /// An iterator over the statuses of one command.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let channel: CommandChannel
             private let number: Int32
@@ -192,7 +193,8 @@ extension CommandChannel {
                     do {
                         if changes == nil {
                             guard let name = try await channel.command(number) else { return nil }
-                            // Acknowledgements come as members of a group do.
+                            // Acknowledgements are children of the command's node, so they can be watched like the
+                            // members of a group.
                             let node = NodePath.text(of: name.text, below: channel.commandsPath)
                             changes = Group(following.client, at: node).changes.makeAsyncIterator()
                         }
@@ -207,7 +209,7 @@ extension CommandChannel {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> CommandStatus? {

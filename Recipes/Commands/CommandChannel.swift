@@ -3,7 +3,7 @@ public import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 
-/// Commands from a controller to many clients, in order, each acknowledged by each client.
+/// Broadcasts commands from a controller to many clients in order. Every client acknowledges every command.
 ///
 /// ```swift
 /// let channel = CommandChannel(client, at: "/control")
@@ -16,25 +16,26 @@ import RecipeLayouts
 /// for try await status in channel.progress(of: number) { show(status.acknowledged, status.pending) }
 /// ```
 ///
-/// - **Guarantee**: every client gets the commands in one order. A command is carried out once by each client that does
-///   not die over it; one that was begun and not acknowledged is given out again, marked
-///   ``Command/isRepeated``: at least once. What it changes through ``CommandOutcome/operations`` happens exactly once,
-///   for it is one transaction with the acknowledgement. Two processes cannot work under one client's name.
-/// - **Layout**: `path/commands/_c_<uuid>-cmd-<n>`, persistent, the command as data; acknowledgements are its children,
-///   named by the client, JSON. `path/clients/<client>`, persistent: how far it is. `path/online/<client>`: a ``Group``.
-/// - **Cancellation**: a client that is cancelled while it carries out a command leaves it unacknowledged unless its
-///   handler returns. A cancelled publication is withdrawn unless somebody has acknowledged it.
-/// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`; with a new session the client goes on after
+/// - **Guarantee**: all clients get the commands in the same order, at least once. A client executes a command once
+///   unless it dies while doing so; a command that was started but not acknowledged is delivered again with
+///   ``Command/isRepeated`` set. The writes in ``CommandOutcome/operations`` happen exactly once, because they share a
+///   transaction with the acknowledgement. Two processes cannot work under one client name.
+/// - **Layout**: a persistent node `path/commands/_c_<uuid>-cmd-<n>` holds each command. Its children are JSON
+///   acknowledgements, named after the clients. The persistent node `path/clients/<client>` holds a client's position,
+///   and `path/online` is a ``Group`` of the running clients.
+/// - **Cancellation**: a client that is cancelled during a command leaves the command unacknowledged unless its handler
+///   returns. A cancelled publication is withdrawn unless a client has acknowledged it.
+/// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`. On a new session the client resumes after
 ///   the last command that it acknowledged.
 /// - **Cost**: see `docs/CommandChannels.md`.
-/// - **Source**: ZooKeeper's queue, read by everybody; the number applied beside the acknowledgement as in replicated
-///   state machines.
+/// - **Source**: ZooKeeper's queue recipe, but every client reads every item. Storing the last applied number with the
+///   acknowledgement follows replicated state machines.
 public struct CommandChannel: Sendable {
     /// The command with which a new client begins.
     public enum Start: Hashable, Sendable {
-        /// With the first that is published from now on.
+        /// Start with the next command that is published.
         case next
-        /// With the oldest that is still kept.
+        /// Start with the oldest command that is still stored.
         case oldest
     }
 
@@ -48,10 +49,10 @@ public struct CommandChannel: Sendable {
     var clientsPath: String { path + CommandChannelChild.clients.suffix }
     var online: Group { Group(sessions, at: path + CommandChannelChild.online.suffix, acl: acl) }
 
-    /// After so many commands old ones are removed.
+    /// The number of published commands between two removals of old commands.
     private static let pruningInterval: Int32 = 100
 
-    /// A channel at a path, which is created when it is first used.
+    /// Creates a handle for the channel at a path. The channel's nodes are created on first use.
     ///
     /// - Parameters:
     ///   - client: the connection to the servers.
@@ -70,8 +71,8 @@ public struct CommandChannel: Sendable {
 
     /// Publishes a command.
     ///
-    /// - Returns: its number, greater than those of all before.
-    /// - Throws: `sequenceExhausted` after two thousand million commands at one path.
+    /// - Returns: the command's sequence number, which is greater than all earlier ones.
+    /// - Throws: `sequenceExhausted` after two billion commands at one path.
     /// - Cost: one request.
     @discardableResult
     public func publish(_ data: [UInt8], timeout: Duration? = nil) async throws(ZooKeeperError) -> Int32 {
@@ -98,13 +99,14 @@ public struct CommandChannel: Sendable {
         return name.sequence
     }
 
-    /// Publishes a command that is text.
+    /// Publishes a text command, encoded as UTF-8.
     @discardableResult
     public func publish(_ text: String, timeout: Duration? = nil) async throws(ZooKeeperError) -> Int32 {
         try await publish(Array(text.utf8), timeout: timeout)
     }
 
-    /// Makes the node of a command, once: after a lost answer it is looked for by the id in its name.
+    /// Creates a command's node exactly once. After a lost reply, it looks for the attempt id in the existing names
+    /// before it retries.
     private func make(
         _ data: [UInt8], _ id: AttemptID, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> ContenderName {
@@ -140,7 +142,7 @@ public struct CommandChannel: Sendable {
         return name
     }
 
-    // MARK: - Carrying out
+    // MARK: - Executing
 
     /// Carries out the commands one by one until the task is cancelled.
     ///
@@ -148,13 +150,13 @@ public struct CommandChannel: Sendable {
     /// follows.
     ///
     /// - Parameters:
-    ///   - name: the client's name: a node's name.
+    ///   - name: the client's name, which must be a valid node name.
     ///   - start: where a new client begins.
-    ///   - timeout: how long to wait for another process of that name to go; `nil` waits without a limit, zero does not
-    ///     wait.
-    ///   - handler: carries out one command. What it returns is acknowledged.
-    /// - Throws: `badVersion` if another process has taken over the name, `holdLost` when the session is over; what the
-    ///   ensemble says of a handler's operations, whose command stays unacknowledged then.
+    ///   - timeout: how long to wait for another process with this name to leave. `nil` waits indefinitely, and zero
+    ///     does not wait.
+    ///   - handler: executes one command. Its result is stored in the acknowledgement.
+    /// - Throws: `badVersion` if another process has taken over the name; `holdLost` when the session is over; the
+    ///   servers' error if they reject a handler's operations, in which case the command stays unacknowledged.
     public func run(
         as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
         _ handler: (Command) async throws -> CommandOutcome
@@ -162,8 +164,8 @@ public struct CommandChannel: Sendable {
         try await run(as: name, startingAt: start, timeout: timeout, GracefulEnd(), handler)
     }
 
-    /// The same, with a graceful end: when `end` has returned, a command that has begun is carried out and acknowledged, and the
-    /// call returns. It also returns when the task is cancelled.
+    /// Executes the commands one by one until `end` returns. A command in progress is then finished and acknowledged,
+    /// and the call returns. It also returns when the task is cancelled.
     public func run(
         as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
         until end: @escaping @Sendable () async throws -> Void,
@@ -180,7 +182,8 @@ public struct CommandChannel: Sendable {
         let end = timeout.map { runtime.now.advanced(by: $0) }
         var timeout = timeout
         while true {
-            // One session for all that the client does: it is lost as a whole.
+            // Bind a copy of the channel to one session, so that the membership and all requests fail together when
+            // that session is lost.
             var bound = self
             let client = sessions.session
             bound.sessions = client
@@ -188,7 +191,8 @@ public struct CommandChannel: Sendable {
                 return try await bound.follow(as: name, startingAt: start, timeout: timeout, joined, grace, handler)
             } catch {
                 guard sessions.successor(of: client) != nil else { throw error }
-                // The timeout is for the first time. Later the name is that of the own lost session, and comes free.
+                // The timeout applies only to the first join. After that, the name is held by this client's own lost
+                // session, which will expire.
                 timeout = joined.value == nil ? end.map { $0.duration(since: runtime.now) } : nil
                 if let timeout, timeout <= .zero { throw ZooKeeperError(.deadlineExceeded, path: path) }
             }
@@ -229,7 +233,7 @@ public struct CommandOutcome: Sendable {
     /// Operations in the same transaction as the acknowledgement. They happen exactly once, or not at all.
     public var operations: [WriteOperation]
 
-    /// An outcome.
+    /// Creates an outcome.
     public init(_ text: String = "", failed: Bool = false, operations: [WriteOperation] = []) {
         self.text = text
         self.failed = failed

@@ -1,17 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What a client of a ``CommandChannel`` does: takes the commands one by one in their order and acknowledges each.
+/// The client's side of a ``CommandChannel``: fetches the commands in order and acknowledges each one.
 ///
-/// The client's own persistent node, its record, says which command was done last and which was begun. It is written
-/// under its version: of two processes that use one name the second to write fails. Acknowledgement, record and what the
-/// command is to change in the ensemble are one transaction.
+/// The client's *record*, a persistent node, holds the last command finished and the last command started. Writes to
+/// the record check its version, so if two processes use one name, the second writer fails. One transaction writes the
+/// acknowledgement, the record and the handler's own operations.
 final class CommandFollower {
     private let channel: CommandChannel
     private let name: String
     private let record: String
     private let attempt: Attempt
-    /// What the record holds, and its version.
+    /// The content and version of the client's record, as last read or written.
     private var (progress, version) = (CommandProgress(applied: -1, started: -1), Int32(0))
 
     private var client: ZooKeeperClient { channel.client }
@@ -23,7 +23,7 @@ final class CommandFollower {
         attempt = Attempt(channel.client, channel.path, channel.acl)
     }
 
-    /// Reads the record, or makes it for a new client. Comes before all else.
+    /// Reads the client's record, or creates it for a new client. Must be called before any other method.
     func enrol(startingAt start: CommandChannel.Start) async throws(ZooKeeperError) {
         while true {
             do throws(ZooKeeperError) {
@@ -48,7 +48,7 @@ final class CommandFollower {
         do {
             try await client.create(record, try new.bytes(for: record), acl: channel.acl)
         } catch let error where error.code == .nodeExists {
-            // What is there is read.
+            // The record exists already, and the caller reads it next.
         } catch let error where error.code == .noNode {
             try await attempt.makeParents(channel.clientsPath, .persistent)
         }
@@ -56,9 +56,9 @@ final class CommandFollower {
 
     // MARK: - The next command
 
-    /// Waits for a command that is not done yet, and notes that it is begun.
+    /// Waits for the next unfinished command, and records that it has been started.
     ///
-    /// - Returns: also the path of its node.
+    /// - Returns: the command and the path of its node.
     func next() async throws(ZooKeeperError) -> (command: Command, node: String) {
         while true {
             do throws(ZooKeeperError) {
@@ -67,7 +67,7 @@ final class CommandFollower {
                     continue
                 }
                 let node = NodePath.text(of: name.text, below: channel.commandsPath)
-                // Withdrawn between the two looks.
+                // The command may have been withdrawn since the listing.
                 guard let found = try await client.dataIfPresent(at: node) else { continue }
                 let command = Command(
                     number: name.sequence, data: found.bytes, publishedMilliseconds: found.stat.ctime,
@@ -78,13 +78,13 @@ final class CommandFollower {
                 }
                 return (command, node)
             } catch {
-                // Somebody who removes the watch has not removed the commands.
+                // If only the watch was removed, list the commands again, which sets a new watch.
                 if error.code != .noWatcher { try await attempt.recover(from: error) }
             }
         }
     }
 
-    /// The first command that is not done; if there is none, a watch tells of the next.
+    /// Returns the oldest unfinished command, if there is one, and sets a watch for new commands.
     private func first() async throws(ZooKeeperError) -> ContenderName? {
         let applied = progress.applied
         while true {
@@ -99,7 +99,7 @@ final class CommandFollower {
 
     // MARK: - The acknowledgement
 
-    /// Says what came of a command, in one transaction with what it is to change.
+    /// Stores a command's result and advances the record, in one transaction with the handler's operations.
     func acknowledge(
         _ number: Int32, at node: String, with outcome: CommandOutcome
     ) async throws(ZooKeeperError) {
@@ -113,10 +113,12 @@ final class CommandFollower {
                 return try await write(done, with: others)
             } catch {
                 if hasNode, error.path == path, error.code == .noNode || error.code == .nodeExists {
-                    // The command was removed while it was carried out, or an acknowledgement is there that nobody expects.
+                    // The command was removed while it ran, or already has an acknowledgement under this name. Retry
+                    // without creating one.
                     hasNode = false
                 } else if error.code == .badArguments, let note = try note(insteadOf: result, outcome.failed) {
-                    // Else the command would be carried out again and again.
+                    // Replace an oversized result with a short note. Otherwise the command would stay unacknowledged
+                    // and be executed again and again.
                     result = note
                 } else {
                     if error.code == .cancelled { try await finish(done, with: others) }
@@ -126,7 +128,8 @@ final class CommandFollower {
         }
     }
 
-    /// The work was done: that is still said, and not by the task that is cancelled.
+    /// Acknowledges a completed command through the client's cleaner, because the cancelled task can no longer send
+    /// requests.
     private func finish(_ done: CommandProgress, with others: [WriteOperation]) async throws(ZooKeeperError) {
         let write = try operations(for: done) + others
         await attempt.client.cleaner.repair("acknowledge a command", at: attempt.path) {
@@ -135,7 +138,7 @@ final class CommandFollower {
         .value
     }
 
-    /// What is said instead of a result that is too long; `nil` if that is no shorter.
+    /// Returns a short note to store in place of an oversized result; `nil` if the note would not be shorter.
     private func note(insteadOf result: [UInt8], _ failed: Bool) throws(ZooKeeperError) -> [UInt8]? {
         let text = "a result of \(result.count) bytes, which the servers did not take"
         let note = try CommandResult(text, failed: failed).bytes(for: record)
@@ -144,7 +147,8 @@ final class CommandFollower {
 
     // MARK: - The record
 
-    /// Writes the record under its version, and others in the same transaction. Once, also if answers are lost.
+    /// Writes the record with a version check, in one transaction with `others`. The transaction is applied exactly
+    /// once, even if replies are lost.
     private func write(_ new: CommandProgress, with others: [WriteOperation] = []) async throws(ZooKeeperError) {
         let write = try operations(for: new) + others
         var mayBeWritten = false
@@ -170,11 +174,11 @@ final class CommandFollower {
         [.setData(record, try new.bytes(for: record), version: version)]
     }
 
-    /// Whether a write was performed whose answer was lost.
+    /// Returns whether a write whose reply was lost has been applied.
     private func isWritten(_ new: CommandProgress) async throws(ZooKeeperError) -> Bool {
         let found = try await client.data(at: record)
         if found.stat.version == version { return false }
-        // One write further, and with what was written, it is the own one.
+        // If the version has grown by exactly one and the content matches, the write was this client's.
         let progress = try? CommandProgress(configurationBytes: found.bytes)
         guard found.stat.version == version &+ 1, progress == new else {
             throw ZooKeeperError(.badVersion, path: record)

@@ -1,17 +1,18 @@
 public import ConclaveCore
 import RecipeLayouts
 
-/// What a subscriber says of the newest revision that it has taken.
+/// A subscriber's report that it has applied or refused a revision.
 ///
-/// One line of text in the subscriber's node: `<version> <zxid in hexadecimal> applied`, or `… refused <reason>`.
+/// It is stored as one line in the subscriber's node: `<version> <zxid in hexadecimal> applied`, or `… refused
+/// <reason>`.
 public struct ConfigurationAcknowledgement: Hashable, Sendable {
     /// The subscriber's name.
     public let subscriber: String
-    /// The revision.
+    /// The version of the acknowledged revision.
     public let version: Int32
     /// The transaction that wrote the revision.
     public let zxid: Zxid
-    /// Why it was not applied; `nil` if it was.
+    /// Why the subscriber refused the revision; `nil` if it applied the revision.
     public let refusal: String?
 
     init(subscriber: String, version: Int32, zxid: Zxid, refusal: String?) {
@@ -21,7 +22,7 @@ public struct ConfigurationAcknowledgement: Hashable, Sendable {
         self.refusal = refusal
     }
 
-    /// Reads a subscriber's node; `nil` if it holds something else.
+    /// Parses the data of a subscriber's node; returns `nil` if it is not an acknowledgement.
     init?(subscriber: String, bytes: [UInt8]) {
         guard let record = RecipeRecords.Acknowledgement(bytes) else { return nil }
         self.init(subscriber: subscriber, version: record.version, zxid: record.zxid, refusal: record.refusal)

@@ -2,14 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The newest valid revision in a file, for the time until a server has answered.
+/// Stores the newest valid revision in a file, for use after a restart until a server has replied.
 ///
 /// ```
 /// conclave-configuration 1 <version> <zxid> <milliseconds> <count of bytes> <CRC-32 of the bytes>\n<bytes>
 /// ```
 ///
-/// Written beside and renamed, so that a crash leaves the old or the new one. Writing blocks one thread for the time of
-/// a sync; revisions that come meanwhile are written as one, the newest.
+/// The data goes to a temporary file that is then renamed, so a crash leaves either the old or the new revision. A
+/// write blocks one thread during the sync. Of the revisions that arrive meanwhile, only the newest is written.
 final class ConfigurationBackup: Sendable {
     struct Content: Equatable, Sendable {
         var version: Int32
@@ -24,7 +24,7 @@ final class ConfigurationBackup: Sendable {
         var problem: String?
     }
 
-    /// The most that is read back.
+    /// The size in bytes above which a backup file is rejected.
     private static var sizeLimit: Int64 { Int64(RecipeLimits.backup.value) }
     private static let magic = "conclave-configuration"
 
@@ -35,7 +35,7 @@ final class ConfigurationBackup: Sendable {
 
     var problem: String? { state.withLock { $0.problem } }
 
-    /// What the file holds; `nil` if there is none or it is damaged.
+    /// Reads the backup file; returns `nil` if it is missing, unreadable or corrupt.
     func load() -> Content? {
         do throws(DiskError) {
             var disk = FileDisk()
@@ -56,7 +56,7 @@ final class ConfigurationBackup: Sendable {
         }
     }
 
-    /// Writes it in the background, unless a newer one comes before that begins.
+    /// Writes a revision in the background. It is skipped if a newer revision arrives before the write begins.
     func save(_ content: Content) {
         state.withLock { state in
             state.waiting = content
@@ -102,7 +102,7 @@ final class ConfigurationBackup: Sendable {
         state.withLock { $0.problem = problem }
     }
 
-    // MARK: - Form
+    // MARK: - File format
 
     static func encode(_ content: Content) -> [UInt8] {
         let fields = [

@@ -2,24 +2,24 @@ public import ConclaveCore
 
 /// A value of a ``SharedConfiguration`` with its place in the node's history.
 public struct ConfigurationRevision<Value: ConfigurationValue>: Sendable {
-    /// The value.
+    /// The decoded value.
     public let value: Value
-    /// How often the node has been written; what ``SharedConfiguration/publish(_:expecting:)`` compares.
+    /// The node's data version, which ``SharedConfiguration/publish(_:expecting:)`` compares.
     public let version: Int32
-    /// The transaction that wrote it: grows from revision to revision, even when the node is made anew.
+    /// The zxid that wrote this revision. It grows from revision to revision, even if the node is recreated.
     public let zxid: Zxid
-    /// When it was written: milliseconds since 1970, by the leader's clock.
+    /// When this revision was written, in milliseconds since 1970 by the leader's clock.
     public let writtenMilliseconds: Int64
-    /// How many revisions were skipped between the previous element and this one, because they came too fast; 0 in the
-    /// first element.
+    /// How many revisions an update sequence skipped before this one, because they came too fast; 0 in its first
+    /// element.
     ///
-    /// If the node was ``recreated``, only those of the new node are counted.
+    /// If the node was ``recreated``, only revisions of the new node are counted.
     public let skipped: Int
-    /// How many revisions since the previous element were read but are not values of this type.
+    /// How many revisions since the update sequence's previous element failed decoding or validation.
     public let invalid: Int
-    /// Whether the node was deleted and created again since the previous element.
+    /// Whether the node was deleted and recreated since the update sequence's previous element.
     public let recreated: Bool
-    /// Whether it comes from the backup file and not from a server. The servers may have another one.
+    /// Whether this revision comes from the backup file. If so, the servers may hold a different revision.
     public let isFromBackup: Bool
 
     init(

@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// Several values that are switched at once: every reader sees all of one version.
+/// A set of values that change together atomically, so that a reader always sees the values of a single version.
 ///
 /// ```swift
 /// let routing = ConfigurationSet(client, at: "/config/routing")
@@ -13,14 +13,14 @@ import RecipeLayouts
 /// for try await snapshot in routing.updates { apply(try snapshot.value(of: "weights", as: Weights.self)) }
 /// ```
 ///
-/// - **Guarantee**: a version is published whole or not at all, and never changes; of two publishers that change the
-///   same version one succeeds and the other begins again. A snapshot is of one version.
-/// - **Layout**: `<path>/<number in ten digits>/<key>` holds a version, the data of `<path>` names the current one: the
-///   pointer. A new version and the switch of the pointer are one transaction.
-/// - **Rollback** switches the pointer back: one write, whatever the size.
+/// - **Guarantee**: a version is published atomically and never changes. If two publishers update the same version, one
+///   succeeds and the other retries. A snapshot never mixes versions.
+/// - **Layout**: the nodes `<path>/<number in ten digits>/<key>` hold a version. The data of `<path>`, called the
+///   pointer, names the current version. One transaction creates a new version and switches the pointer.
+/// - **Rollback** switches the pointer back with one write, whatever the size of the version.
 /// - **Cancellation**: a publication has an unknown outcome. **Lost connections**: readers wait, publishing throws.
-/// - **Session loss**: all throw; with an `EnsembleClient` readers go on with the next session.
-/// - **Limits**: a version and its keys are one request: together below the server's frame limit, 1 MiB by default.
+/// - **Session loss**: all calls throw; with an `EnsembleClient` readers continue on the next session.
+/// - **Limits**: a whole version is sent in one request, so it must fit the server's frame limit, 1 MiB by default.
 /// - **Cost**: see `docs/SharedConfiguration.md`.
 /// - **Source**: the pointer flip is a common pattern; the versioned transaction makes it safe for several publishers.
 public struct ConfigurationSet: Sendable {
@@ -31,14 +31,14 @@ public struct ConfigurationSet: Sendable {
 
     private var client: ZooKeeperClient { sessions.session }
 
-    /// A set of values at a path.
+    /// Creates a handle for the set of values at a path.
     ///
     /// - Parameters:
     ///   - client: the session that reads and publishes.
-    ///   - path: the pointer; for nothing else.
-    ///   - kept: how many versions are kept to go back to, the current one included; at least 2, so that who has just
-    ///     read the pointer finds what it names.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - path: the node that points to the current version. It must not be used for anything else.
+    ///   - kept: how many versions are kept for rollback, including the current one. At least 2 are kept, so that a
+    ///     reader that has just read the pointer still finds that version.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, keeping kept: Int = 10, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -51,7 +51,8 @@ public struct ConfigurationSet: Sendable {
         try await current(consistency: .sequential)
     }
 
-    /// As ``current()``. With `.latest` no version is missed that was published before the call, by whoever.
+    /// Reads the current version, like ``current()``. With `.latest`, the result reflects every version that any client
+    /// published before the call.
     public func current(consistency: ReadConsistency) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
         try await Attempt.run(sessions, at: path, acl: acl, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             if consistency == .latest {
@@ -61,12 +62,11 @@ public struct ConfigurationSet: Sendable {
         }
     }
 
-    /// Publishes a version that is made from the current one. Tries again whenever somebody else has published in
-    /// between.
+    /// Publishes a new version derived from the current one. Retries whenever another client has published in between.
     ///
     /// - Parameter change: sets and removes keys; may run several times.
-    /// - Throws: what `change` throws; `badArguments` for a key that cannot be a node's name; what a request threw:
-    ///   after `connectionLoss` the outcome is unknown.
+    /// - Throws: the error from `change`; `badArguments` for a key that is not a valid node name; the error of a failed
+    ///   request. After `connectionLoss` the outcome is unknown.
     @discardableResult
     public func update(_ change: (inout ConfigurationDraft) throws -> Void) async throws -> ConfigurationSnapshot {
         while true {
@@ -77,7 +77,7 @@ public struct ConfigurationSet: Sendable {
         }
     }
 
-    /// Points back to an earlier version, at once for all keys.
+    /// Makes an earlier version current again, atomically for all keys.
     ///
     /// - Throws: `noNode` if that version is not kept any more.
     /// - Cost: one request.
@@ -106,8 +106,8 @@ public struct ConfigurationSet: Sendable {
 
     // MARK: - Reading
 
-    /// Reads the version that the pointer names, and no other. Versions never change once they are pointed at, so whatever
-    /// is read of one is of one moment.
+    /// Reads the pointer, and then the version that it names. A published version never changes, so the separate reads
+    /// form a consistent snapshot.
     private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
         var vanished = 0
         while true {
@@ -132,7 +132,7 @@ public struct ConfigurationSet: Sendable {
         }
     }
 
-    /// All values of a version; `nil` if it has been removed, also while it was read.
+    /// Reads all values of a version; returns `nil` if the version was removed before or during the reads.
     private func content(
         of number: Int, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> [NodeName: [UInt8]]? {
@@ -153,12 +153,12 @@ public struct ConfigurationSet: Sendable {
 
     // MARK: - Publishing
 
-    /// Publishes a version over the one that was read.
+    /// Publishes a new version, provided that `current` is still the current one.
     ///
-    /// The new version and the switch of the pointer are one transaction under the version of the pointer. After a lost
-    /// connection the outcome is unknown.
+    /// One transaction creates the version and switches the pointer, conditional on the pointer node's version. After a
+    /// lost connection the outcome is unknown.
     ///
-    /// - Returns: `nil` if somebody else has published in between.
+    /// - Returns: `nil` if another client has published in between.
     private func publish(
         _ content: [NodeName: [UInt8]], over current: ConfigurationSnapshot?
     ) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
@@ -169,7 +169,8 @@ public struct ConfigurationSet: Sendable {
         var pointerVersion = current?.pointerVersion
         if pointerVersion == nil { pointerVersion = try await makePointer() }
         guard let pointerVersion else { return nil }
-        // A newer version than the one that is pointed at is left from a rollback, and its number is not used again.
+        // After a rollback, stored versions can have higher numbers than the current version. Their numbers are not
+        // reused.
         let number = max(known.first ?? -1, current?.number ?? -1) + 1
         let name = name(of: number)
         let version = node(name)
@@ -186,7 +187,7 @@ public struct ConfigurationSet: Sendable {
             return nil
         }
         guard case .dataSet(let pointer)? = results.first else { throw ZooKeeperError(.protocolViolation, path: path) }
-        // The new one makes one more than are known.
+        // `known` does not include the new version, so keep only `kept - 1` of the known versions.
         for number in known.dropFirst(kept - 1) {
             client.cleaner.repair("remove an old version", at: path) { [self] _ throws(ZooKeeperError) in
                 try await remove(number)
@@ -197,17 +198,17 @@ public struct ConfigurationSet: Sendable {
 
     /// Makes the pointer if there is none.
     ///
-    /// - Returns: its version; `nil` if it names something already: whoever is first points.
+    /// - Returns: the pointer node's version; `nil` if another client has published the first version meanwhile.
     private func makePointer() async throws(ZooKeeperError) -> Int32? {
         try await Parents.make(path, with: client, mode: .persistent, acl: acl)
         guard let stat = try await client.exists(path), stat.dataLength == 0 else { return nil }
         return stat.version
     }
 
-    /// Removes a version that is not pointed at, whole or not at all.
+    /// Removes a version atomically, unless it is the current one.
     ///
-    /// Under the version of the pointer, so that nobody can go back to a version while it goes. If somebody else has
-    /// removed it or has switched the pointer, it is left to the next publication.
+    /// The transaction checks the pointer node's version, so that it cannot race with a rollback to the removed
+    /// version. If the pointer has moved, the removal is left to the next publication.
     func remove(_ number: Int) async throws(ZooKeeperError) {
         let (name, version) = (name(of: number), node(name(of: number)))
         do {
@@ -218,7 +219,7 @@ public struct ConfigurationSet: Sendable {
                 [.check(path, version: pointer.stat.version)]
                     + keys.map { .delete(NodePath.text(of: $0, below: version)) } + [.delete(version)])
         } catch let error where error.code == .noNode || error.code == .badVersion {
-            // Gone already, or overtaken.
+            // Another client has removed the version or switched the pointer.
         }
     }
 }

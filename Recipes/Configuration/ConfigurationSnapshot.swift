@@ -3,20 +3,20 @@ public import ConclaveCore
 
 /// All values of one version of a ``ConfigurationSet``.
 public struct ConfigurationSnapshot: Hashable, Sendable {
-    /// The number of the version; the same again after a rollback.
+    /// The version's number. A rollback makes an earlier number current again.
     public let number: Int
-    /// How often the pointer has been switched.
+    /// How many times the set has switched its current version, by publication or rollback.
     public let pointerVersion: Int32
-    /// The transaction that switched the pointer: grows from switch to switch.
+    /// The zxid that made this version current. It grows with every publication and rollback.
     public let zxid: Zxid
-    /// The values as bytes, by key. Of keys that differ in their bytes only, which Swift's texts do not tell apart, one is
-    /// here; ``value(of:as:)`` finds each.
+    /// The values as bytes, by key. Swift treats canonically equivalent Unicode strings as equal, so of such keys only
+    /// one appears here; ``value(of:as:)`` finds each of them.
     public let values: [String: [UInt8]]
     let content: [NodeName: [UInt8]]
-    /// How many switches were skipped since the previous element.
+    /// How many publications and rollbacks the update sequence has skipped since its previous element.
     public internal(set) var skipped = 0
 
-    /// - Parameter pointer: the facts of the pointer's node when it named this version.
+    /// - Parameter pointer: the `Stat` of the set's node at the time when it named this version as current.
     init(number: Int, pointer: Stat, content: [NodeName: [UInt8]]) {
         self.number = number
         pointerVersion = pointer.version
@@ -25,21 +25,21 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
         values = content.byText
     }
 
-    /// One value; `nil` if the version has no such key.
+    /// Decodes the value of a key; returns `nil` if the version has no such key.
     ///
-    /// - Throws: what is wrong with it.
+    /// - Throws: the decoding error if the data is invalid.
     public func value<Value: ConfigurationValue>(of key: String, as type: Value.Type = Value.self) throws -> Value? {
         try content[NodeName(key)].map(Value.init(configurationBytes:))
     }
 
-    /// The same for a value that is `Codable`; see ``ConfigurationValue``.
+    /// Decodes the value of a key as a `Codable` type; see ``ConfigurationValue``.
     @_disfavoredOverload
     public func value<Value: Codable & Sendable>(of key: String, as type: Value.Type = Value.self) throws -> Value? {
         try content[NodeName(key)].map(ValueCoding<Value>.codableConfiguration.value)
     }
 }
 
-/// A version of a ``ConfigurationSet`` that is being made.
+/// An editable version of a ``ConfigurationSet`` that has not been published yet.
 public struct ConfigurationDraft: Sendable {
     var content: [NodeName: [UInt8]]
 
@@ -57,18 +57,18 @@ public struct ConfigurationDraft: Sendable {
         content[NodeName(key)] = try value.configurationBytes()
     }
 
-    /// The same for a value that is `Codable`; see ``ConfigurationValue``.
+    /// Sets a key to a `Codable` value; see ``ConfigurationValue``.
     @_disfavoredOverload
     public mutating func set<Value: Codable & Sendable>(_ key: String, to value: Value) throws {
         content[NodeName(key)] = try ValueCoding.codableConfiguration.bytes(value)
     }
 
-    /// Takes a key out.
+    /// Removes a key.
     public mutating func remove(_ key: String) { content[NodeName(key)] = nil }
 }
 
 extension [NodeName: [UInt8]] {
-    /// By keys as Swift compares them: of those that it calls equal the first in the order of bytes.
+    /// The same entries, keyed by `String`. Where Swift considers several keys equal, the bytewise first key wins.
     fileprivate var byText: [String: [UInt8]] {
         [String: [UInt8]](sorted { $0.key < $1.key }.map { ($0.key.text, $0.value) }) { first, _ in first }
     }
@@ -78,26 +78,26 @@ extension ConfigurationSet {
     /// Follows the set: the current snapshot first, if there is one, then each newer one. If they come too fast, older
     /// ones are skipped.
     ///
-    /// It goes on after lost connections. Ends with `nil` when the iterating task is cancelled and throws when the
+    /// It continues after lost connections. Ends with `nil` when the iterating task is cancelled and throws when the
     /// session is over.
     public var updates: Updates { Updates(set: self) }
 
     /// The sequence behind ``ConfigurationSet/updates``.
     public struct Updates: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = ConfigurationSnapshot
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let set: ConfigurationSet
 
-        /// Starts to follow.
+        /// Creates an iterator that starts with the current snapshot.
         public func makeAsyncIterator() -> AsyncIterator {
             let pointer = SharedConfiguration<[UInt8]>(set.sessions, at: set.path)
             return AsyncIterator(set: set, pointers: pointer.updates.makeAsyncIterator())
         }
 
-        /// One subscriber.
+        /// An iterator over the snapshots of a configuration set.
         public struct AsyncIterator: AsyncIteratorProtocol {
             let set: ConfigurationSet
             var pointers: SharedConfiguration<[UInt8]>.Updates.AsyncIterator
@@ -118,8 +118,8 @@ extension ConfigurationSet {
                         if error.code == .cancelled { return nil }
                         throw error
                     }
-                    // Read after the pointer, it may be of a newer switch, whose own notice then tells nothing new.
-                    // An ensemble that was set up anew uses the same zxids again.
+                    // Skip duplicates: a snapshot can be newer than the event that caused its read, and the next event
+                    // then yields it again. Compare the content too, because a rebuilt ensemble reuses zxids.
                     guard var snapshot = current, snapshot.zxid != last?.zxid || snapshot.content != last?.content
                     else { continue }
                     let steps = last.map { Int(snapshot.pointerVersion &- $0.pointerVersion) } ?? 1
@@ -130,7 +130,7 @@ extension ConfigurationSet {
                 return nil
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> ConfigurationSnapshot? {

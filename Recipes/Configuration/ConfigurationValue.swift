@@ -2,18 +2,19 @@ import ConclaveCore
 
 /// A type whose values can be kept in a znode as configuration.
 ///
-/// Text and bytes are kept as they are; a type that is `Codable` needs only to name this protocol, or to be wrapped in
-/// ``Coded``, and is kept as JSON. Others write the two conversions themselves.
+/// Strings and byte arrays are stored unchanged. A `Codable` type is stored as JSON; it only has to declare the
+/// conformance, or be wrapped in ``Coded``. Other types implement the two conversions themselves.
 public protocol ConfigurationValue: Sendable {
-    /// Reads a value from a node's data; throws what is wrong with it.
+    /// Decodes a value from a node's data, and throws if the data is invalid.
     init(configurationBytes bytes: [UInt8]) throws
 
-    /// The value as a node's data; at most the server's frame limit, 1 MiB unless configured otherwise.
+    /// Encodes the value as a node's data. The result must fit the server's frame limit, which is 1 MiB by default.
     func configurationBytes() throws -> [UInt8]
 }
 
 extension ConfigurationValue {
-    /// The value as data of a recipe's own node, for which there always is a form.
+    /// Encodes one of the recipes' own records. That is not expected to fail, and a failure is reported as
+    /// `marshallingError`.
     func bytes(for path: String) throws(ZooKeeperError) -> [UInt8] {
         do {
             return try configurationBytes()
@@ -23,17 +24,17 @@ extension ConfigurationValue {
     }
 }
 
-/// Data that is not a configuration value of the wanted type.
+/// The error for data that cannot be decoded as the expected configuration type.
 public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConvertible {
-    /// A sentence for people, without the data itself.
+    /// A human-readable explanation that does not quote the data.
     public let description: String
 
-    /// Takes the sentence.
+    /// Creates an error with the given explanation.
     public init(_ description: String) { self.description = description }
 }
 
 extension ConfigurationValue where Self: Codable {
-    /// Reads JSON.
+    /// Decodes the value from JSON.
     public init(configurationBytes bytes: [UInt8]) throws { self = try ValueCoding.json.value(bytes) }
 
     /// The value as JSON, keys sorted so that equal values give equal bytes.
@@ -41,7 +42,7 @@ extension ConfigurationValue where Self: Codable {
 }
 
 extension String: ConfigurationValue {
-    /// Reads UTF-8.
+    /// Decodes the string from UTF-8.
     public init(configurationBytes bytes: [UInt8]) throws {
         guard let text = String(validating: bytes, as: UTF8.self) else { throw InvalidConfiguration("not UTF-8") }
         self = text

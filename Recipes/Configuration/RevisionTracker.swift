@@ -1,16 +1,16 @@
 import ConclaveCore
 
-/// Counts what a subscriber has not seen: pure arithmetic over the stats of what it has.
+/// Counts the revisions that a subscriber has missed, by comparing the `Stat` of successive reads.
 ///
-/// A node's version grows by one with each write, so the gap between two looks is exact. A node that was deleted and
-/// made again starts at 0 and has another `czxid`; what happened to the old one after the last look is then not known. An
-/// ensemble that was restored or set up anew may use the same zxids again, which the dates tell.
+/// A node's version grows by one with each write, so the gap between two reads is exact. A recreated node starts at
+/// version 0 with a new `czxid`, and writes to the old node after the last read are unknown. A restored or rebuilt
+/// ensemble may reuse zxids, which the timestamps reveal.
 package struct RevisionTracker: Sendable {
-    /// What a look at the node has shown.
+    /// How a read of the node compares with the previous read.
     package enum Look: Hashable, Sendable {
-        /// The same as the last one.
+        /// The node still holds the same revision.
         case unchanged
-        /// New, after so many revisions that were never looked at.
+        /// The node holds a new revision, and `skipped` revisions in between were never read.
         case new(skipped: Int, recreated: Bool)
     }
 
@@ -18,7 +18,7 @@ package struct RevisionTracker: Sendable {
 
     package init() {}
 
-    /// Takes the stat of a look.
+    /// Records the `Stat` of a new read, and compares it with the previous one.
     package mutating func look(_ stat: Stat) -> Look {
         defer { last = stat }
         guard let last else { return .new(skipped: 0, recreated: false) }
@@ -27,7 +27,8 @@ package struct RevisionTracker: Sendable {
             return .new(skipped: Int(UInt32(bitPattern: stat.version)), recreated: true)
         }
         guard last.mzxid != stat.mzxid else { return .unchanged }
-        // The version is a 32-bit counter that wraps, so the difference wraps too. After a restore it goes back.
+        // The version is a 32-bit counter that wraps, so the subtraction wraps too. After a restore the difference can
+        // be negative.
         return .new(skipped: max(0, Int(stat.version &- last.version) - 1), recreated: false)
     }
 }

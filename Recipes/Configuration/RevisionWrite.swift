@@ -2,27 +2,27 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// What is written to publish a revision: the value and its entry in the history in one transaction, so the history never
-/// shows a revision that was not published and lacks none that was.
+/// The transaction that publishes a revision together with its history entry, so that the history holds exactly the
+/// published revisions.
 ///
-/// Entries beyond the limit are deleted with it. A large value leaves no room for the deletions, which then follow in the
-/// background: what could be published once can be published again.
+/// The transaction also deletes entries beyond the history limit. For a large value the deletions follow in the
+/// background instead, so that a value that once fitted the request size limit always fits.
 struct RevisionWrite: Sendable {
     let operations: [WriteOperation]
-    /// The paths of entries that go when the new one is there.
+    /// The paths of old entries that the caller must delete after the transaction has succeeded.
     let leftovers: [String]
-    /// The versions in the history afterwards, if there is no gap between them.
+    /// The versions in the history after the write; `nil` if they are not contiguous.
     let kept: ClosedRange<Int32>?
 
-    /// The path of the history below that of a value.
+    /// Returns the path of the history node for the value at `path`.
     static func history(of path: String) -> String { ConfigurationChild.history.path(below: path) }
 
-    /// The path of an entry.
+    /// Returns the path of the history entry for a version.
     static func entry(_ version: Int32, of path: String) -> String {
         NodePath.text(of: VersionName(version).text, below: history(of: path))
     }
 
-    /// The first revision, which makes the node and its history.
+    /// Builds the transaction for the first revision, which creates the node and its history.
     init(first bytes: [UInt8], at path: String, acl: [ACL] = .clientDefault) {
         operations = [
             .create(path, bytes, acl: acl), .create(Self.history(of: path), [], acl: acl),
@@ -31,11 +31,11 @@ struct RevisionWrite: Sendable {
         (leftovers, kept) = ([], 0...0)
     }
 
-    /// A revision in the place of another.
+    /// Builds the transaction that replaces an existing revision.
     ///
     /// - Parameters:
-    ///   - version: that of the revision that must be there.
-    ///   - names: what is in the history.
+    ///   - version: the version that the node must currently have.
+    ///   - names: the names of the existing history entries.
     ///   - limit: how many entries are kept, at least 1.
     init(
         _ bytes: [UInt8], at path: String, over version: Int32, names: [String], limit: Int, acl: [ACL] = .clientDefault
@@ -52,7 +52,7 @@ struct RevisionWrite: Sendable {
         let isLarge = bytes.count >= RecipeLimits.largeItem.value
         leftovers = isLarge ? surplus : []
         var doomed = isLarge ? [] : surplus
-        // It can only be left from somebody who wrote it by hand.
+        // An entry for the new version can exist only if it was created manually. Replace it.
         if versions.contains(new) { doomed.append(Self.entry(new, of: path)) }
         operations =
             [.setData(path, bytes, version: version)] + doomed.map { .delete($0) }

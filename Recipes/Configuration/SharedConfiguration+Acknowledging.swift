@@ -2,7 +2,8 @@ import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// Who has applied which revision: subscribers say so in ephemeral nodes below the value, publishers read and wait.
+/// Subscribers acknowledge revisions in ephemeral nodes below the value, and publishers can read or wait for those
+/// acknowledgements.
 ///
 /// ```swift
 /// // every subscriber
@@ -15,17 +16,18 @@ import RecipeLayouts
 /// if let before, answers.contains(where: { $0.refusal != nil }) { try await limits.rollBack(to: before.version) }
 /// ```
 extension SharedConfiguration {
-    /// Applies each revision as it comes and says so, for as long as the task is not cancelled.
+    /// Applies and acknowledges each new revision until the task is cancelled.
     ///
-    /// A revision that the body throws for is said to be refused, with the error as the reason, and the next one is
-    /// waited for. What the error says of itself goes to the servers: it should not hold secrets.
+    /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The error's
+    /// description is stored on the servers as the reason, so it should not contain secrets.
     ///
     /// The next session of an `EnsembleClient` repeats the last acknowledgement.
     ///
     /// - Parameters:
-    ///   - subscriber: a name without slashes, unique among the subscribers; a later one of the same name takes over.
-    ///   - apply: takes a revision; the next comes when it has returned.
-    /// - Throws: `ZooKeeperError` when the session is over, or what acknowledging threw. Returns when cancelled.
+    ///   - subscriber: a unique name without slashes. A later subscriber with the same name takes the name over.
+    ///   - apply: applies a revision. It is called for one revision at a time.
+    /// - Throws: `ZooKeeperError` when the session is over or an acknowledgement fails. Cancellation makes the call
+    ///   return.
     /// - Cost: see `docs/SharedConfiguration.md`.
     public func follow(
         as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
@@ -33,8 +35,8 @@ extension SharedConfiguration {
         try await follow(as: subscriber, GracefulEnd(), apply)
     }
 
-    /// The same, with a graceful end: when `end` has returned, a revision that is being applied is finished, and acknowledged if
-    /// there is a connection. Then the call returns.
+    /// Applies and acknowledges each new revision until `end` returns. A revision in progress is then finished, and
+    /// acknowledged if there is a connection, before the call returns.
     public func follow(
         as subscriber: String, until end: @escaping @Sendable () async throws -> Void,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
@@ -65,7 +67,8 @@ extension SharedConfiguration {
         }
     }
 
-    /// Applies a revision; throws only if that was stopped.
+    /// Applies a revision and returns the acknowledgement to store. Throws only if cancellation or shutdown interrupted
+    /// `apply`.
     private func answer(
         of subscriber: String, to revision: ConfigurationRevision<Value>, _ grace: GracefulEnd,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
@@ -81,9 +84,10 @@ extension SharedConfiguration {
             subscriber: subscriber, version: revision.version, zxid: revision.zxid, refusal: refusal)
     }
 
-    /// Says that a revision has been applied, or why not, until the session is over or something else is said.
+    /// Records that a subscriber has applied or refused a revision. The record lasts until the session ends or the
+    /// subscriber acknowledges again.
     ///
-    /// It goes on after lost connections.
+    /// The call retries after lost connections.
     ///
     /// - Cost: 1 request the first time, 3 afterwards.
     public func acknowledge(
@@ -108,7 +112,7 @@ extension SharedConfiguration {
         }
     }
 
-    /// What the subscribers that are there have said last, in the order of their names.
+    /// Returns the latest acknowledgement of each live subscriber, sorted by name.
     ///
     /// - Cost: one request, and one for each hundred subscribers.
     public func acknowledgements() async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {
@@ -125,15 +129,15 @@ extension SharedConfiguration {
         }
     }
 
-    /// Waits until so many subscribers have said something of a revision, or of a newer one.
+    /// Waits until `count` subscribers have acknowledged a revision or a newer one.
     ///
     /// - Parameters:
-    ///   - revision: the revision to which the subscribers answer.
-    ///   - count: how many answers to wait for.
-    ///   - timeout: how long at most; `nil` waits without a limit, zero looks once.
-    /// - Returns: the answers that were there, those that refuse included.
-    /// - Throws: `deadlineExceeded` with how many answers there were, `cancelled`, `sessionExpired`.
-    /// - Cost: as a ``ChildrenCache`` of the subscribers.
+    ///   - revision: the revision to be acknowledged.
+    ///   - count: how many acknowledgements to wait for.
+    ///   - timeout: the longest time to wait. `nil` waits indefinitely, and zero checks once.
+    /// - Returns: the acknowledgements, including refusals.
+    /// - Throws: `deadlineExceeded`, whose message gives the number received; `cancelled`; `sessionExpired`.
+    /// - Cost: the same as a ``ChildrenCache`` of the subscribers' nodes.
     public func answers(
         to revision: ConfigurationRevision<Value>, from count: Int, timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {

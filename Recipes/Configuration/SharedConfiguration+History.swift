@@ -3,11 +3,11 @@ import ConclaveCore
 import RecipeLayouts
 
 extension SharedConfiguration {
-    /// The revisions that are kept, the newest first; those that are no values of this type are left out.
+    /// Returns the stored revisions, newest first, skipping any that fail decoding or validation.
     ///
-    /// Only what publishers with ``ConfigurationOptions/historyLimit`` have written is there.
+    /// Only publishers that set ``ConfigurationOptions/historyLimit`` add to the history.
     ///
-    /// - Parameter limit: how many to read at most, from the newest on.
+    /// - Parameter limit: the maximum number of revisions to read.
     /// - Cost: one request for the names and one for each revision.
     public func history(limit: Int = 100) async throws(ZooKeeperError) -> [ConfigurationRevision<Value>] {
         try await sessions.ask { client throws(ZooKeeperError) in try await history(limit, client) }
@@ -25,19 +25,20 @@ extension SharedConfiguration {
         }
         let wanted = names.compactMap { VersionName($0) }.reversed().prefix(max(0, limit))
         var revisions: [ConfigurationRevision<Value>] = []
-        // One by one: together they might be more than fits into an answer.
+        // Read the entries one at a time, because together they might exceed the size limit of a reply.
         for name in wanted {
             do {
                 let node = try await client.data(at: NodePath.text(of: name.text, below: parent))
-                // What is no value of this type is left out.
+                // Skip an entry that fails decoding or validation.
                 guard let value = try? value(of: node.bytes) else { continue }
-                // The entry was made by the transaction that published the revision.
+                // The transaction that published the revision also created this entry, so `czxid` and `ctime` describe
+                // the revision.
                 revisions.append(
                     ConfigurationRevision(
                         value: value, version: name.version, zxid: node.stat.czxid, writtenMilliseconds: node.stat.ctime
                     ))
             } catch let error where error.code == .noNode {
-                // Somebody has published meanwhile, and this one was beyond the limit.
+                // A concurrent publication has pruned this entry.
             }
         }
         return revisions
@@ -46,10 +47,10 @@ extension SharedConfiguration {
     /// Publishes a revision of the history once more, as a new revision.
     ///
     /// - Parameters:
-    ///   - version: that of the revision to go back to.
-    ///   - expectation: what must be there now.
-    /// - Throws: `noNode` if the history does not have that revision; else as ``publish(_:expecting:)``.
-    /// - Cost: one request more than to publish.
+    ///   - version: the version of the revision to restore.
+    ///   - expectation: the state that the node must currently be in.
+    /// - Throws: `noNode` if the history does not have that revision, or the errors of ``publish(_:expecting:)``.
+    /// - Cost: one request more than publishing.
     @discardableResult
     public func rollBack(
         to version: Int32, expecting expectation: Expectation = .anything
@@ -63,7 +64,7 @@ extension SharedConfiguration {
 
     /// Publishes a revision together with its entry in the history. After a lost connection the outcome is unknown.
     ///
-    /// - Returns: version, `mzxid` and `mtime` of the value's node afterwards.
+    /// - Returns: a `Stat` whose version, `mzxid` and `mtime` describe the new revision.
     func writeWithHistory(
         _ bytes: [UInt8], expecting expectation: Expectation, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
@@ -107,9 +108,10 @@ extension SharedConfiguration {
                 guard [.badVersion, .nodeExists, .noNode].contains(error.code) else { throw error }
                 let isWorthRepeating =
                     switch expectation {
-                    // Somebody else was faster, so somebody made progress.
+                    // A conflict means that another publisher has succeeded, so retrying cannot livelock.
                     case .anything: true
-                    // Below the value only what was done by hand can be in the way.
+                    // A conflict on the value itself is final. A conflict in the history can only come from a manual
+                    // edit, and is retried.
                     case .version: error.path != path
                     case .nothing: false
                     }
@@ -119,7 +121,8 @@ extension SharedConfiguration {
         }
     }
 
-    /// Writes without a look if this session was the last to publish; `nil` if it was not.
+    /// Publishes without reading first, using the history cached from this session's last publication. Returns `nil` if
+    /// that cache is missing or outdated.
     private func writeAsRemembered(
         _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat? {
@@ -140,7 +143,8 @@ extension SharedConfiguration {
         try await Parents.around(path, with: attempt.client, acl: acl) { () async throws(ZooKeeperError) in
             _ = try await attempt.client.transaction(write.operations)
         }
-        // A create in a transaction tells no facts. The entry has those of the value, and nobody writes it again.
+        // A create inside a transaction returns no `Stat`. Read the history entry's, which has the same version, zxid
+        // and time and is never overwritten.
         guard let stat = try await attempt.client.exists(RevisionWrite.entry(0, of: path)) else {
             throw ZooKeeperError(.connectionLoss, path: path)
         }
@@ -161,14 +165,15 @@ extension SharedConfiguration {
         return stat
     }
 
-    /// What is in the history, which is made if the value has none. It is persistent, so the value's node stays.
+    /// Lists the history entries, creating the history node if it is missing. That node is persistent, so it also keeps
+    /// the value's node from being removed as an empty container.
     private func historyNames(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> [String] {
         let history = RevisionWrite.history(of: path)
         while true {
             do {
                 return try await client.children(of: history).names
             } catch let error where error.code == .noNode {
-                // Made below, unless somebody else makes it first.
+                // The history node is missing, and the next statement creates it.
             }
             do {
                 try await client.create(history, [], acl: acl)

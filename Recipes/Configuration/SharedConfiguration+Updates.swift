@@ -6,26 +6,26 @@ extension SharedConfiguration {
     /// older ones are skipped.
     ///
     /// Waits while there is no node. Data that is not a value of this type is skipped and counted in
-    /// ``ConfigurationRevision/invalid``, so one bad publication does not stop all subscribers. It goes on after lost
+    /// ``ConfigurationRevision/invalid``, so one bad publication does not stop all subscribers. It continues after lost
     /// connections: what was published meanwhile arrives afterwards. Ends with `nil` when the iterating task is
     /// cancelled and throws when the session is over.
     ///
-    /// - Cost: one request for each revision delivered; the watch comes with it.
+    /// - Cost: one request for each revision delivered, which also sets the watch.
     public var updates: Updates { Updates(configuration: self) }
 
     /// The sequence behind ``SharedConfiguration/updates``.
     public struct Updates: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = ConfigurationRevision<Value>
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let configuration: SharedConfiguration
 
-        /// Starts to follow.
+        /// Creates an iterator that starts with the current revision.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(configuration: configuration) }
 
-        /// One subscriber.
+        /// An iterator over the revisions of a value.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let configuration: SharedConfiguration
             private var following: Following
@@ -34,7 +34,7 @@ extension SharedConfiguration {
             private var skipped = 0
             private var invalid = 0
             private var recreated = false
-            /// The facts of the last revision.
+            /// The `Stat` of the last revision that was delivered.
             private var delivered: Stat?
             private var hasNewSession = false
 
@@ -53,11 +53,12 @@ extension SharedConfiguration {
 
             enum Step {
                 case revision(ConfigurationRevision<Value>)
-                /// The session was lost, and with it what it owned. The last revision is still in force.
+                /// A new session has replaced a lost one, whose ephemeral nodes are gone. The last delivered revision
+                /// still applies.
                 case newSession
             }
 
-            /// What happens next; `nil` once the task was cancelled.
+            /// Waits for the next revision or change of session; returns `nil` if the task is cancelled.
             mutating func step() async throws(ZooKeeperError) -> Step? {
                 while true {
                     do {
@@ -68,7 +69,8 @@ extension SharedConfiguration {
                         hasNewSession = false
                         guard let node else { continue }
                         if let revision = judge(node) { return .revision(revision) }
-                        // A value that is not valid leaves the last one in force, unless it is another ensemble's.
+                        // If the data is unchanged or invalid, the last delivered revision still applies, unless the
+                        // node was recreated or the ensemble restored.
                         if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
                             delivered.mzxid <= node.stat.mzxid
                         {
@@ -83,14 +85,14 @@ extension SharedConfiguration {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> ConfigurationRevision<Value>? {
                 try await next()
             }
 
-            /// Reads the node and arms the watch for the next change; `nil` if there is none.
+            /// Reads the node and sets a watch for its next change. Returns `nil` if the node does not exist.
             private mutating func look() async throws(ZooKeeperError) -> NodeData? {
                 while true {
                     do {
@@ -106,14 +108,15 @@ extension SharedConfiguration {
                 }
             }
 
-            /// Decides whether what was read is a revision to deliver.
+            /// Returns the node's data as a revision if it is new and valid, and updates the counts of skipped and
+            /// invalid revisions.
             private mutating func judge(_ node: NodeData) -> ConfigurationRevision<Value>? {
                 guard !configuration.isVacant(node) else { return nil }
                 guard case .new(let missed, let isNewNode) = tracker.look(node.stat) else { return nil }
                 skipped += missed
                 if isNewNode { recreated = true }
                 guard let value = try? configuration.value(of: node.bytes) else {
-                    // Why it is not valid is told by `current()`; here it only must not stop the sequence.
+                    // Invalid data must not end the sequence, so it is only counted. `current()` reports the error.
                     invalid += 1
                     return nil
                 }

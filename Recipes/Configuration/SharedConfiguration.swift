@@ -3,34 +3,36 @@ public import ConclaveCore
 import RecipeLayouts
 import Synchronization
 
-/// One value of configuration, kept in one node: published with an expected revision, followed as a sequence.
+/// A configuration value stored in one node. Publishers can use compare-and-set, and subscribers receive the revisions
+/// as a sequence.
 ///
 /// ```swift
 /// let limits = SharedConfiguration<Limits>(client, at: "/config/limits")
 /// for try await revision in limits.updates { apply(revision.value) }
 /// ```
 ///
-/// It keeps state, ``lastKnownGood`` and its backup file: make one for a path and keep it.
+/// The object holds ``lastKnownGood`` and owns the backup file, so create one for each path and reuse it.
 ///
-/// - **Guarantee**: a revision is published whole or not at all; of two publishers that expect the same revision one
-///   succeeds. Subscribers see revisions in order, the newest at the latest one round trip after the notification;
-///   older ones that they were too slow for are skipped and counted.
+/// - **Guarantee**: a revision is published atomically. If two publishers expect the same revision, only one succeeds.
+///   Subscribers see revisions in order, and get the newest within one round trip of the notification. Revisions that a
+///   slow subscriber misses are skipped and counted.
 /// - **Layout**: the value is the node's data; its version is the revision. Where a history is kept, `<path>/history`
 ///   has a node for each revision, named after its version in ten digits; `<path>/applied` has one for each subscriber
-///   that acknowledges. A node that has had children gets the child `_pin`, so that it cannot be removed as a container.
+///   that acknowledges. A node that has had children gets the child `_pin`, so that it cannot be removed as a
+///   container.
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
-/// - **Session loss**: update sequences throw `sessionExpired`, or go on with the next session of an `EnsembleClient`.
+/// - **Session loss**: update sequences throw `sessionExpired`, or continue on the next session of an `EnsembleClient`.
 ///   ``lastKnownGood`` stays.
 /// - **Cost**: see `docs/SharedConfiguration.md`.
-/// - **Source**: ZooKeeper's watches; the version arithmetic is that of its `Stat`.
+/// - **Source**: ZooKeeper's watches, and the version numbers in its `Stat`.
 public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
-    /// What must be there for a publication to succeed.
+    /// The state that the node must be in for a publication to succeed.
     public enum Expectation: Hashable, Sendable {
-        /// Anything, or nothing.
+        /// The node may hold any revision, or be missing.
         case anything
-        /// No node.
+        /// The node must not exist, or must not hold a value yet.
         case nothing
-        /// The revision with this version.
+        /// The node must hold the revision with this version.
         case version(Int32)
     }
 
@@ -39,11 +41,12 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     let acl: [ACL]
     let options: ConfigurationOptions<Value>
     var client: ZooKeeperClient { sessions.session }
-    /// With the session that has seen it; none for that of the backup file.
+    /// The last known good revision and the session that saw it. The session is `nil` for a revision from the backup
+    /// file.
     private let known: Mutex<(revision: ConfigurationRevision<Value>, session: SessionID?)?>
     private let backup: ConfigurationBackup?
 
-    /// A value at a path.
+    /// Creates a handle for the value at a path, and loads the backup file if there is one.
     ///
     /// - Parameters:
     ///   - client: the session that reads and publishes.
@@ -62,21 +65,21 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         known = Mutex(backup?.load().flatMap { saved in Self.revision(of: saved, options) }.map { ($0, nil) })
     }
 
-    /// The newest valid revision that this object has read or published, also without a connection. Before the first
-    /// one it is the revision in the backup file, if there is one.
+    /// The newest valid revision that this object has read or published, available even without a connection. Initially
+    /// it is the revision in the backup file, if there is one.
     ///
-    /// It stays when the node is deleted, or when its data is not a value of this type.
+    /// It is kept when the node is deleted or holds invalid data.
     public var lastKnownGood: ConfigurationRevision<Value>? { known.withLock { $0?.revision } }
 
-    /// Why the backup file could not be read or written the last time, as text for people; `nil` if it could.
+    /// A human-readable reason why the last read or write of the backup file failed; `nil` if it succeeded.
     public var backupProblem: String? { backup?.problem }
 
     /// Returns when the newest revision is in the backup file, or writing it has failed.
     public func waitUntilBackedUp() async { await backup?.waitUntilWritten() }
 
-    /// Whether the server would tell of a newer revision now: `false` while there is no connection.
+    /// Whether the client is connected, so that the server can notify it of a newer revision.
     ///
-    /// What ``lastKnownGood`` says is up to date only while this is `true` and ``updates`` is being followed.
+    /// ``lastKnownGood`` is up to date only while this is `true` and a task iterates over ``updates``.
     public var isConnected: Bool {
         switch client.state {
         case .connected, .reconnected, .readOnly: true
@@ -92,7 +95,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         try await current(consistency: .sequential)
     }
 
-    /// As ``current()``. With `.latest` no revision is missed that was published before the call, by whoever.
+    /// Reads the current revision, like ``current()``. With `.latest`, the result reflects every revision that any
+    /// client published before the call.
     public func current(consistency: ReadConsistency) async throws -> ConfigurationRevision<Value>? {
         let (node, client) = try await sessions.ask { client throws(ZooKeeperError) in
             (try await client.dataIfPresent(at: path, consistency: consistency), client)
@@ -107,10 +111,10 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///
     /// - Parameters:
     ///   - value: the new value.
-    ///   - expectation: what must be there now; without it the newest publisher wins.
-    /// - Throws: `ZooKeeperError` with code `badVersion` or `nodeExists` if something else was there, `noNode` if a
-    ///   version was expected and there is no node; after `connectionLoss` the outcome is unknown. Also what the
-    ///   value's conversion and the validation throw; then nothing is written.
+    ///   - expectation: the state that the node must be in. By default the last publisher wins.
+    /// - Throws: `ZooKeeperError` with code `badVersion` or `nodeExists` if the expectation is not met, or `noNode` if
+    ///   a version was expected and there is no node. After `connectionLoss` the outcome is unknown. If encoding or
+    ///   validation throws, nothing is written.
     /// - Cost: see `docs/SharedConfiguration.md`; more if parents have to be created.
     @discardableResult
     public func publish(
@@ -126,7 +130,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         return revision
     }
 
-    /// Replaces the value by one that is made from it. Tries again whenever somebody else has written in between.
+    /// Replaces the value with one derived from it. Retries whenever another client has written in between.
     ///
     /// - Parameter change: gets the current value, `nil` if there is no node; may run several times.
     /// - Throws: what `change` throws, what ``current()`` and ``publish(_:expecting:)`` throw. It does not try again
@@ -145,7 +149,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 where error.path == path
                 && (error.code == .badVersion || error.code == .nodeExists || error.code == .noNode && current != nil)
             {
-                // Somebody was faster, so somebody made progress; a cancelled task leaves at the next request.
+                // Another publisher has succeeded, so retrying cannot livelock. If the task is cancelled, the next
+                // request ends the loop.
             }
         }
     }
@@ -166,14 +171,14 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                     try await LastingNode(client, at: path, acl: acl).keep(found.stat)
                     return try await writeNode(bytes, expecting: .version(found.stat.version), client)
                 } catch let error where error.code == .badVersion || error.code == .noNode {
-                    // Somebody has published, or the container has gone.
+                    // Another client has published, or the server has removed the empty container, so start again.
                 }
             }
         }
         throw ZooKeeperError(.nodeExists, path: path, message: "the node was created and deleted repeatedly")
     }
 
-    /// The node that was in the way; who may not read it gets the refusal.
+    /// Reads the node that made a create fail. If this client may not read it, throws the create's original error.
     private func lookAfterRefusal(
         _ client: ZooKeeperClient, _ refusal: ZooKeeperError
     ) async throws(ZooKeeperError) -> NodeData? {
@@ -196,11 +201,11 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         }
     }
 
-    /// Whether the node stands for no value: it gives out ids, or is only the parent of others, such as a lock's. The latter
-    /// cannot be told for a type that has a value of no bytes.
+    /// Returns whether the node exists but holds no value, because it only issues sequential ids or is only the parent
+    /// of other nodes. A mere parent cannot be recognised if empty data is a valid `Value`.
     func isVacant(_ node: NodeData) -> Bool {
         if node.bytes == RecipeMarks.sequentialIDs { return node.stat.version <= 1 && node.stat.cversion != 0 }
-        // What throws has no such value.
+        // If decoding empty data throws, the type has no value that is encoded as empty data.
         return node.stat.isOnlyParent && (try? value(of: []).configurationBytes()) != []
     }
 
@@ -209,7 +214,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
             value: try value(of: bytes), version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
     }
 
-    /// The value that these bytes stand for; throws if they stand for none, or for one that is not valid.
+    /// Decodes and validates a value, and throws if either step fails.
     func value(of bytes: [UInt8]) throws -> Value {
         let value = try Value(configurationBytes: bytes)
         try options.validation?(value)
@@ -224,7 +229,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
             value = try Value(configurationBytes: saved.bytes)
             try options.validation?(value)
         } catch {
-            // A value of an earlier program that is none for this one is as good as no value.
+            // Ignore a backup, perhaps from an earlier version of the program, that no longer decodes or validates.
             return nil
         }
         return ConfigurationRevision(
@@ -232,10 +237,11 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
             isFromBackup: true)
     }
 
-    /// Keeps a revision if it is newer than the one known.
+    /// Stores a revision as `lastKnownGood`, and in the backup file, if it is newer than the stored revision.
     ///
-    /// Zxids are compared only within a session: the ensemble may have been restored or set up anew. A session begins with a
-    /// write, so it sees no less than those before it did, unless its server is read-only.
+    /// Zxids are compared only within a session, because the ensemble may have been restored or rebuilt between
+    /// sessions. Creating a session is a write, so a new session sees everything that earlier sessions saw, unless its
+    /// server is read-only.
     func learn(_ revision: ConfigurationRevision<Value>, from client: ZooKeeperClient) {
         let (session, state) = (client.sessionID, client.state)
         let isNew = known.withLock { known in
@@ -246,7 +252,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
             known = (revision, session)
             return true
         }
-        // A value that was read or published has a form as bytes; without one there would be nothing to keep.
+        // A value that was read or published should encode. If it does not, there is nothing to back up.
         guard isNew, let backup, let bytes = try? revision.value.configurationBytes() else { return }
         backup.save(
             .init(

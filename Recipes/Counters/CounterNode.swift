@@ -1,16 +1,18 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The requests that change a ``SharedCounter``: read, compute, and write over the version that was read.
+/// Changes a ``SharedCounter`` by compare-and-set: reads it, computes the new number, and writes it if the version is
+/// unchanged.
 struct CounterNode: Hashable, Sendable {
-    /// One change. Those of one session take turns, for they would overtake each other.
+    /// One change of the counter. A session runs one batch of changes at a time, because concurrent batches would
+    /// conflict.
     struct Edit: BatchedCall {
         typealias Answer = SharedCounter.Change
         static var width: Int { 1 }
         static var awaitsLastAnswer: Bool { false }
         let key: CounterNode
-        /// Takes what the counter shows and returns what is to stand in its place; `nil` leaves it as it is. It is asked again
-        /// whenever somebody else was faster.
+        /// Computes the new number from the current one, or returns `nil` to leave it unchanged. It is called again
+        /// after each conflict.
         let next: @Sendable (Int64) throws(ZooKeeperError) -> Int64?
         var share: Int { 0 }
     }
@@ -18,7 +20,10 @@ struct CounterNode: Hashable, Sendable {
     let path: String
     let acl: [ACL]
 
-    /// - Parameter alone: whether it is made within the attempt, which tries only once.
+    /// Applies one change, normally batched with concurrent changes of the same session.
+    ///
+    /// - Parameter alone: whether to bypass batching and run in the caller's attempt, as a call with a timeout of zero
+    ///   does.
     func change(
         by next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?, alone: Bool, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> SharedCounter.Change {
@@ -30,14 +35,15 @@ struct CounterNode: Hashable, Sendable {
             } catch {
                 for ticket in tickets { ticket.answer(.failure(error)) }
             }
-            // Those that were left out.
+            // Complete the tickets that `apply` skipped because their callers had stopped waiting.
             for ticket in tickets where !ticket.isAwaited { ticket.answer(.failure(ZooKeeperError(.cancelled))) }
         }
         guard let change else { throw ZooKeeperError(.cancelled, path: path) }
         return change
     }
 
-    /// Makes the changes one after the other, with one write. One that fails leaves the number to the next.
+    /// Applies the changes in order and stores the result with one write. A change that fails leaves the number
+    /// unchanged for the next change.
     private func apply(
         _ tickets: [BatchTicket<Edit>], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> [(BatchTicket<Edit>, Result<SharedCounter.Change, ZooKeeperError>)] {
@@ -70,8 +76,8 @@ struct CounterNode: Hashable, Sendable {
         }
     }
 
-    /// How long to wait after others were faster so often: the first time not at all, then at random, so that contenders
-    /// part, with a limit that doubles up to 50 ms.
+    /// Returns the backoff after `count` conflicts. There is none after the first. Later ones are random, to separate
+    /// the contenders, with a bound that doubles up to 50 ms.
     static func pause(afterOvertaken count: Int, random: UInt64) -> Duration? {
         guard count > 1 else { return nil }
         let longest = min(500 << min(count - 2, 10), 50_000)
@@ -85,20 +91,20 @@ struct CounterNode: Hashable, Sendable {
         return counter
     }
 
-    /// Reads the node, which is made with 0 if there is none.
+    /// Reads the node, first creating it with the value 0 if it is missing.
     private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
         while true {
             do throws(ZooKeeperError) {
                 if let node = try await attempt.client.dataIfPresent(at: path) { return node }
                 _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
             } catch {
-                // Else somebody else has made it.
+                // `nodeExists` means that another client has created the node, so just read it again.
                 if error.code != .nodeExists { try await attempt.recover(from: error) }
             }
         }
     }
 
-    /// Sees to it that the node stays; `false` if it has to be read again.
+    /// Ensures that the node cannot be removed as an empty container. Returns `false` if the node has to be read again.
     private func keep(_ stat: Stat, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
             try await LastingNode(attempt.client, at: path, acl: acl).keep(stat)
@@ -109,11 +115,12 @@ struct CounterNode: Hashable, Sendable {
         }
     }
 
-    /// Writes over what was read; `false` if somebody else was faster, or a caller has left before it was written.
+    /// Writes the counter if its version is unchanged. Returns `false` if another client wrote first, or if a caller
+    /// stopped waiting before the write.
     ///
-    /// It names the version that was read, so a repeated write can never be performed twice: if the first was performed,
-    /// the second is refused. Only when somebody has written since is it impossible to tell whether this write was among
-    /// those performed; then the outcome is unknown, and nothing more is changed.
+    /// The version check ensures that a retry after a lost reply is never applied twice. If the version has changed by
+    /// the time of the retry, the first write may or may not be the cause, and the method throws an error with an
+    /// unknown outcome.
     private func write(
         _ bytes: [UInt8], over read: Stat, while isWanted: () -> Bool, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
@@ -134,7 +141,7 @@ struct CounterNode: Hashable, Sendable {
                 }
             }
             guard isRepeated else { return false }
-            // Whatever overtook a repeated write may have been the first one.
+            // The write that conflicts with this retry may have been this client's first try.
             throw ZooKeeperError(
                 .connectionLoss, path: path,
                 message: "the connection was lost and the counter has changed since: the outcome is unknown")

@@ -8,26 +8,26 @@ public import ConclaveCore
 /// let now = try await visits.add(1)
 /// ```
 ///
-/// - **Guarantee**: every change is made whole, in one order for all clients. A change is never made twice, also if its
-///   answer was lost.
-/// - **Layout**: the number is the node's data, 8 bytes big-endian, as Curator's `DistributedAtomicLong` keeps it; no
-///   node and no data stand for 0. A counter that somebody else has made with 4 bytes (`DistributedAtomicInteger`,
-///   `SharedCount`, kazoo's `Counter` with `support_curator`) keeps them, and its range.
+/// - **Guarantee**: changes are atomic, and all clients see them in the same order. A change is never applied twice,
+///   even if its reply was lost.
+/// - **Layout**: the node's data is the number in 8 big-endian bytes, as in Curator's `DistributedAtomicLong`. A
+///   missing or empty node means 0. A counter that another library created with 4 bytes (`DistributedAtomicInteger`,
+///   `SharedCount`, kazoo's `Counter` with `support_curator`) keeps that width and range.
 ///   ``SequentialIDs/Form/blocks(of:)`` counts in 8 bytes.
-/// - **Contention**: concurrent changes of one client are made in their order, with one write. A write that another client
-///   overtook is tried again, first at once, then after random waits that double up to 50 ms.
-/// - **Lost connections**: changes wait until the connection is back. A write whose answer was lost is made again only if
+/// - **Contention**: concurrent changes of one client are applied in order, with one write. A write that conflicts with
+///   another client's is retried, first at once, and then with a random backoff that doubles up to 50 ms.
+/// - **Lost connections**: changes wait until the connection is back. A write whose reply was lost is retried only if
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.
 /// - **Session loss**: a change that is under way throws; nothing is left behind.
 /// - **Cost**: see `docs/Counters.md`.
 /// - **Source**: Curator's `DistributedAtomicLong` for the layout.
 public struct SharedCounter: Sendable {
-    /// What a change has found and left.
+    /// The counter's values before and after a change.
     public struct Change: Hashable, Sendable {
-        /// What the counter showed before.
+        /// The value before the change.
         public let before: Int64
-        /// What it shows after; the same as before if the comparison failed.
+        /// The value after the change, which equals `before` if a comparison failed.
         public let after: Int64
     }
 
@@ -36,12 +36,12 @@ public struct SharedCounter: Sendable {
     private let acl: [ACL]
     private let value: SharedConfiguration<Int64>
 
-    /// A counter at a path, which is created by the first change.
+    /// Creates a handle for the counter at a path. The first change creates the counter's node.
     ///
     /// - Parameters:
     ///   - client: the session that counts.
     ///   - path: the node; deleting it sets the counter to 0.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -51,9 +51,9 @@ public struct SharedCounter: Sendable {
 
     /// Reads the counter; 0 if there is no node.
     ///
-    /// The server's view, which may be behind that of others; what ``add(_:timeout:)`` returns is exact.
+    /// The connected server may lag behind the others, whereas the result of ``add(_:timeout:)`` is exact.
     ///
-    /// - Throws: `dataInconsistency` if the node holds something else; else what the request threw.
+    /// - Throws: `dataInconsistency` if the node does not hold a counter, or the error of the request.
     public func get() async throws(ZooKeeperError) -> Int64 {
         let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: path) }
         return try node.map(self.node.decode)?.number ?? 0
@@ -64,10 +64,10 @@ public struct SharedCounter: Sendable {
     /// - Parameters:
     ///   - amount: what to add.
     ///   - timeout: how long to try at most; `nil` tries until it is done, zero tries once.
-    /// - Returns: what the counter showed before and after this very change.
-    /// - Throws: `sequenceExhausted` if the result does not fit into the counter, and nothing has changed;
-    ///   `dataInconsistency` if the node holds something else; `connectionLoss`, `cancelled` and `deadlineExceeded`,
-    ///   after which the outcome is unknown; else what a request threw.
+    /// - Returns: the counter's values immediately before and after this change.
+    /// - Throws: `sequenceExhausted` if the result would overflow, in which case nothing changes; `dataInconsistency`
+    ///   if the node does not hold a counter; `connectionLoss`, `cancelled` or `deadlineExceeded`, after which the
+    ///   outcome is unknown; the error of a failed request.
     @discardableResult
     public func add(_ amount: Int64, timeout: Duration? = nil) async throws(ZooKeeperError) -> Change {
         try await change(timeout) { [path] number throws(ZooKeeperError) in
@@ -79,19 +79,19 @@ public struct SharedCounter: Sendable {
         }
     }
 
-    /// Replaces the number by another if it is the expected one.
+    /// Sets the counter to `new` if it equals `expected`.
     ///
-    /// - Returns: whether it was; if not, nothing has changed.
-    /// - Throws: as ``add(_:timeout:)``.
+    /// - Returns: whether the counter equalled `expected`. If not, nothing has changed.
+    /// - Throws: the same errors as ``add(_:timeout:)``.
     public func compareAndSet(
         _ expected: Int64, to new: Int64, timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> Bool {
         try await change(timeout) { $0 == expected ? new : nil }.before == expected
     }
 
-    /// Sets the number, whatever it was; of several who do, the last wins.
+    /// Sets the counter unconditionally. Among concurrent calls, the last write wins.
     ///
-    /// - Throws: as ``add(_:timeout:)``.
+    /// - Throws: the same errors as ``add(_:timeout:)``.
     public func set(_ number: Int64, timeout: Duration? = nil) async throws(ZooKeeperError) {
         _ = try await change(timeout) { _ in number }
     }
@@ -100,7 +100,7 @@ public struct SharedCounter: Sendable {
     /// are skipped and counted. See ``SharedConfiguration/updates``.
     public var updates: SharedConfiguration<Int64>.Updates { value.updates }
 
-    /// - Parameter next: see ``CounterNode/Edit``.
+    /// Applies `next`, which computes the new number from the current one or returns `nil` to leave it unchanged.
     private func change(
         _ timeout: Duration?, _ next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?
     ) async throws(ZooKeeperError) -> Change {

@@ -10,38 +10,39 @@ public import ConclaveCore
 /// for try await reading in limit.updates { resize(to: reading.value) }
 /// ```
 ///
-/// The small sister of ``SharedConfiguration``, without history and acknowledgement.
+/// This is a simpler form of ``SharedConfiguration``, without history and acknowledgements.
 ///
-/// - **Guarantee**: written whole or not at all; of two who expect the same version one succeeds.
+/// - **Guarantee**: writes are atomic. If two writers expect the same version, only one succeeds.
 /// - **Layout**: the value is the node's data. `SharedValue<[UInt8]>` shares it with Curator's `SharedValue`,
 ///   `SharedValue<Int32>` with its `SharedCount` (4 bytes big-endian).
-/// - **Lost connections**: writes throw, reads are repeated, ``updates`` waits. **Session loss**: all throw.
+/// - **Lost connections**: writes throw, reads are retried, and ``updates`` waits. **Session loss**: all calls throw.
 /// - **Cancellation**: a write under way has an unknown outcome.
 /// - **Cost**: see `docs/Counters.md`.
 public struct SharedValue<Value: ConfigurationValue>: Sendable {
     private let value: SharedConfiguration<Value>
 
-    /// A value at a path.
+    /// Creates a handle for the value at a path.
     ///
     /// - Parameters:
     ///   - client: the session that reads and writes.
     ///   - path: the node; it need not exist yet.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) {
         value = SharedConfiguration(client, at: path, acl: acl)
     }
 
-    /// The newest valid value that this object has seen, also without a connection; `nil` before the first.
+    /// The newest valid revision that this object has seen, available even without a connection; `nil` until it has
+    /// seen one.
     public var lastKnown: ConfigurationRevision<Value>? { value.lastKnownGood }
 
     /// Reads the value and its version; `nil` if there is no node.
     ///
-    /// - Throws: `ZooKeeperError`, or what is wrong with the data.
+    /// - Throws: `ZooKeeperError`, or the decoding error if the data is invalid.
     public func get() async throws -> ConfigurationRevision<Value>? { try await value.current() }
 
-    /// Makes the node with this value if there is none; whatever is there stays.
+    /// Stores an initial value, unless the node already holds a value.
     ///
-    /// - Returns: whether this call made it.
+    /// - Returns: whether this call stored the value.
     public func seed(_ initial: Value) async throws -> Bool {
         do {
             try await value.publish(initial, expecting: .nothing)
@@ -51,13 +52,13 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
         }
     }
 
-    /// Writes the value, whatever was there; of several who do, the last wins.
+    /// Writes the value unconditionally. Among concurrent calls, the last write wins.
     @discardableResult
     public func set(_ new: Value) async throws -> ConfigurationRevision<Value> { try await value.publish(new) }
 
-    /// Writes the value if the version is still this one.
+    /// Writes the value if the node still has the expected version.
     ///
-    /// - Returns: what was written, or `nil` if another version was there, in which case nothing has changed.
+    /// - Returns: the new revision; `nil` if the version differed, in which case nothing has changed.
     /// - Throws: `noNode` if there is no node; after `connectionLoss` the outcome is unknown.
     @discardableResult
     public func compareAndSet(_ new: Value, expecting version: Int32) async throws -> ConfigurationRevision<Value>? {
@@ -68,7 +69,7 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
         }
     }
 
-    /// Replaces the value by one that is made from it. Tries again whenever somebody else has written in between; see
+    /// Replaces the value with one derived from it. Retries whenever another client has written in between; see
     /// ``SharedConfiguration/update(_:)``.
     @discardableResult
     public func update(_ change: @Sendable (Value?) throws -> Value) async throws -> ConfigurationRevision<Value> {

@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// A group whose members come and go with their sessions.
+/// A group of processes, each of which is a member until it leaves or its session ends.
 ///
 /// ```swift
 /// let workers = Group(client, at: "/groups/workers")
@@ -11,24 +11,25 @@ import RecipeLayouts
 /// for try await change in workers.changes { balance(over: change.members) }
 /// ```
 ///
-/// - **Guarantee**: only one member can use a name at a time, however many sessions want it. Subscribers see every member
-///   that stays. A member that comes and goes between two looks is not reported. One that has left and joined again is
-///   reported as both.
-/// - **Layout**: `path/<name>`, ephemeral, the payload as data: that of Curator's `GroupMember`. With
-///   ``Naming/party`` that of kazoo's `Party`: `path/<32 hex digits>__party__`, the name as data.
-/// - **Cancellation and deadline** end an attempt to join at once; a node that was made is removed in the background.
-/// - **Session loss**: the node goes. With an `EnsembleClient` the next session joins anew, when the old node has gone.
+/// - **Guarantee**: only one member can use a name at a time. Subscribers see every member that stays, but not a member
+///   that joins and leaves between two reads. A member that has left and rejoined is reported as both leaving and
+///   joining.
+/// - **Layout**: an ephemeral node `path/<name>` holds the payload, as in Curator's `GroupMember`. With
+///   ``Naming/party``, `path/<32 hex digits>__party__` holds the name, as in kazoo's `Party`.
+/// - **Cancellation and deadline** end an attempt to join at once, and its node is removed in the background.
+/// - **Session loss** deletes the node. With an `EnsembleClient` the next session rejoins once the old node is gone.
 ///   With a `ZooKeeperClient` the membership is lost: its body is cancelled and
-///   ``withMembership(as:payload:timeout:beatingEvery:_:)`` throws `holdLost`. A lost connection alone ends nothing.
+///   ``withMembership(as:payload:timeout:beatingEvery:_:)`` throws `holdLost`. A lost connection alone does not end a
+///   membership.
 /// - **Cost**: see `docs/GroupMembership.md`.
 /// - **Source**: ZooKeeper's recipe for group membership; Curator's and kazoo's layouts.
 public struct Group: Sendable {
     /// How the nodes of members are named.
     public enum Naming: Hashable, Sendable {
-        /// By the member: one node of that name, the payload as data. Curator's way.
+        /// The node is named after the member and holds the payload, as in Curator.
         case member
-        /// At random, with the member's name as data and no payload: kazoo's way, for groups that kazoo's `Party` reads.
-        /// Two members may have the same name then.
+        /// The node has a random name and holds the member's name, with no payload, so that kazoo's `Party` can read
+        /// the group. Two members may then have the same name.
         case party
     }
 
@@ -37,16 +38,16 @@ public struct Group: Sendable {
     let naming: Naming
     let acl: [ACL]
 
-    /// What kazoo's `Party` puts behind the random part of a name, and by which it tells its nodes from others.
+    /// The suffix by which kazoo's `Party` recognises the nodes of its members.
     static let partyMark = RecipeMarks.party
 
-    /// A group at a path, which is created when it is first joined.
+    /// Creates a handle for the group at a path. The first member to join creates the group's node.
     ///
     /// - Parameters:
     ///   - client: the session that joins and follows.
-    ///   - path: the node below which members are; for nothing else.
-    ///   - naming: how the nodes that this value makes are named. It reads those of either kind.
-    ///   - acl: the access control list of the nodes that this value creates.
+    ///   - path: the parent of the members, which must not be used for anything else.
+    ///   - naming: how this handle names the nodes that it creates. It reads members of both kinds.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, naming: Naming = .member, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -56,21 +57,21 @@ public struct Group: Sendable {
 
     // MARK: - Joining
 
-    /// Joins, runs the body, leaves.
+    /// Joins the group, runs the body, and leaves the group.
     ///
     /// The body runs in a child task that is cancelled when the membership is lost or the caller is cancelled; the call
     /// returns only when the body has ended.
     ///
     /// - Parameters:
-    ///   - name: the member's name: a node's name, so without `/`.
-    ///   - payload: what others see of it.
-    ///   - timeout: how long to wait for another session of the same name to go; `nil` waits without a limit, zero does
+    ///   - name: the member's name, which must be a valid node name without `/`.
+    ///   - payload: the data that other clients see for this member.
+    ///   - timeout: how long to wait for another session to give up this name. `nil` waits indefinitely, and zero does
     ///     not wait.
     ///   - interval: how often to send a heartbeat meanwhile; see ``Membership/beat()``. It shows that the process runs
     ///     and reaches the servers. Only a heartbeat from the work itself shows that the work goes on.
     ///   - body: runs while this process is a member.
-    /// - Throws: what the body throws; `holdLost` if the membership ended first, with the body's error as its cause;
-    ///   else as ``join(as:payload:timeout:)``.
+    /// - Throws: the body's error; `holdLost` if the membership ended first, with the body's error as its cause; the
+    ///   errors of ``join(as:payload:timeout:)``.
     public func withMembership<R>(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil, beatingEvery interval: Duration? = nil,
         _ body: (Membership) async throws -> R
@@ -85,7 +86,7 @@ public struct Group: Sendable {
         } beside: {
             guard let interval else { return }
             while (try? await sessions.runtime.sleep(for: interval)) != nil {
-                // A beat that does not get through is a beat less, which is what it tells.
+                // Ignore a failed heartbeat. Observers then miss one, which correctly reflects the member's state.
                 try? await membership.beat()
             }
         }
@@ -97,8 +98,8 @@ public struct Group: Sendable {
 
     /// Joins; the membership lasts until it is left, lost or dropped.
     ///
-    /// - Throws: `nodeExists` if this client is a member of that name already, or with a `timeout` of zero another one
-    ///   is; `deadlineExceeded`, `cancelled`; `badArguments` for a name that no node can have.
+    /// - Throws: `nodeExists` if this client already uses the name, or if another client does and `timeout` is zero;
+    ///   `deadlineExceeded`; `cancelled`; `badArguments` for an invalid node name.
     public func join(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> Membership {
@@ -158,11 +159,11 @@ public struct Group: Sendable {
         }
     }
 
-    // MARK: - Looking on
+    // MARK: - Inspecting
 
-    /// Who is a member now, sorted by name; empty if the path does not exist.
+    /// Returns the current members, sorted by name. The result is empty if the path does not exist.
     ///
-    /// The list is already old when it arrives: any of them may have gone.
+    /// Any member may have left by the time the call returns.
     ///
     /// - Cost: one request for the names and one for each hundred members.
     public func members() async throws(ZooKeeperError) -> [GroupMember] {
@@ -171,7 +172,7 @@ public struct Group: Sendable {
         }
     }
 
-    /// Those of the names that are members.
+    /// Reads the named children, and returns those that still exist and are members.
     func members(named names: [String], _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [GroupMember] {
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: path) })
         return zip(names, nodes).compactMap(GroupMember.named)

@@ -2,27 +2,27 @@ import ConclaveClient
 public import ConclaveCore
 
 extension Group {
-    /// Follows the group: first everybody who is there, then a change whenever members have joined, left or changed
-    /// their payload.
+    /// A sequence that yields the current members, and then a change whenever members join, leave or update their
+    /// payload.
     ///
-    /// What happens while nobody asks for the next element is reported as one change. Waits while there is no node at
-    /// the path. It goes on after lost connections: what happened meanwhile is reported afterwards. Ends with `nil`
-    /// when the iterating task is cancelled and throws when the session is over, unless there is another one.
+    /// Everything that happens between two calls of `next()`, or during a lost connection, is reported as one change. A
+    /// missing group node counts as an empty group. The sequence ends when the iterating task is cancelled, and throws
+    /// when the session is over and no new session follows.
     public var changes: Changes { Changes(group: self) }
 
     /// The sequence behind ``Group/changes``.
     public struct Changes: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = GroupChange
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let group: Group
 
-        /// Starts to follow.
+        /// Creates an iterator that starts with the current members.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(group: group) }
 
-        /// One subscriber.
+        /// An iterator over the changes of a group.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let sessions: any SessionSource
             private var attempt: Attempt
@@ -47,7 +47,7 @@ extension Group {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> GroupChange? {
@@ -60,7 +60,7 @@ extension Group {
                         if let change = try await look() { return change }
                         try await waitForNews()
                     } catch {
-                        // Somebody has removed this client's watches.
+                        // This client's watches were removed, so read again and set new ones.
                         if error.code == .noWatcher {
                             roster.forget()
                             continue
@@ -75,14 +75,16 @@ extension Group {
                 }
             }
 
-            /// Lists if the names may be other ones, reads who is new or has changed; `nil` if that is no news.
+            /// Lists the group if its children may have changed, and reads new or modified members. Returns `nil` if
+            /// there is no change to report.
             private mutating func look() async throws(ZooKeeperError) -> GroupChange? {
                 while roster.needsListing {
                     do throws(ZooKeeperError) {
                         let names = try await attempt.watchChildren(of: attempt.path).names
                         roster.listed(names)
                     } catch let error where error.code == .noNode {
-                        // Made in between, it is listed now.
+                        // If the group's node has just been created, the loop lists it again. Otherwise the group is
+                        // empty.
                         if try await attempt.watchExists(attempt.path) == nil { roster.listed([]) }
                     }
                 }
@@ -95,8 +97,8 @@ extension Group {
                 return roster.change()
             }
 
-            /// Waits until a watch fires, and takes those that have fired meanwhile with it: a burst of changes costs one
-            /// reading. One-shot watches survive a lost connection without a gap.
+            /// Waits until a watch fires, and also collects all other fired watches, so that a burst of changes costs
+            /// one round of reads. One-shot watches survive a lost connection without missing events.
             private mutating func waitForNews() async throws(ZooKeeperError) {
                 var limit: Duration?
                 while let changed = try await attempt.wait(upTo: limit) {

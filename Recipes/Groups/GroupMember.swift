@@ -1,24 +1,25 @@
 import ConclaveClient
 public import ConclaveCore
 
-/// A member of a group, as its node shows it.
+/// A snapshot of one member of a group.
 public struct GroupMember: Hashable, Sendable {
-    /// The name of its node: unique in the group.
+    /// The name of the member's node, which is unique in the group.
     public let name: String
-    /// The data of its node.
+    /// The data of the member's node.
     public let payload: [UInt8]
-    /// Since when it has been a member: milliseconds since 1970, by the leader's clock.
+    /// When the member joined, in milliseconds since 1970 by the leader's clock.
     public let joinedMilliseconds: Int64
-    /// When its payload was last written, even with the same bytes: milliseconds since 1970, by the leader's clock.
+    /// When the payload was last written, even with the same bytes, in milliseconds since 1970 by the leader's clock.
     public let writtenMilliseconds: Int64
-    /// The transaction that made its node: another one whenever the member has joined anew.
+    /// The zxid that created the member's node. It changes whenever the member rejoins.
     public let incarnation: Zxid
-    /// How often its node has been written since: grows with each update and each heartbeat.
+    /// The node's data version, which grows with each update and each heartbeat.
     public let version: Int32
-    /// The session that its node belongs to; `.none` if the node belongs to no session.
+    /// The session that owns the member's node; `.none` if the node is not ephemeral.
     public let session: SessionID
 
-    /// `nil` for the pin of a value that is kept in the group's node.
+    /// Returns the member for a child of the group; `nil` if the child is missing or is a pin, which only keeps the
+    /// group's node from being removed.
     static func named(_ name: String, node: NodeData?) -> GroupMember? {
         guard let node, name != LastingNode.pinName || node.stat.isOfSession else { return nil }
         return GroupMember(name: name, node: node)
@@ -34,7 +35,8 @@ public struct GroupMember: Hashable, Sendable {
         session = node.stat.ephemeralOwner
     }
 
-    /// Who it is, for people: the name, or what kazoo's `Party` keeps in the data of a node with a random name.
+    /// The member's display name. This is the node's name, except for kazoo's `Party`, which stores the name in the
+    /// node's data.
     public var identity: String {
         name.utf8.reversed().starts(with: Group.partyMark.utf8.reversed())
             ? String(decoding: payload, as: UTF8.self) : name
@@ -46,11 +48,11 @@ public struct GroupMember: Hashable, Sendable {
 
 /// The members of a group, and what has changed since the previous element.
 public struct GroupChange: Hashable, Sendable {
-    /// Everybody who is a member now, sorted by name.
+    /// All current members, sorted by name.
     public let members: [GroupMember]
-    /// The new members; in the first element all of them.
+    /// The members that have joined. In a sequence's first element, these are all members.
     public let joined: [GroupMember]
-    /// The members that have left, as they were last seen. One that has left and joined again is in both lists.
+    /// The members that have left, as they were last seen. A member that has left and rejoined is also in `joined`.
     public let left: [GroupMember]
     /// The members whose payload has changed, as they are now.
     public let changed: [GroupMember]
@@ -62,7 +64,7 @@ public struct GroupChange: Hashable, Sendable {
         self.changed = changed
     }
 
-    /// Compares two looks, both sorted by name.
+    /// Computes the difference between two member lists, which must both be sorted by name.
     package init(from before: [GroupMember], to now: [GroupMember]) {
         var joined: [GroupMember] = []
         var left: [GroupMember] = []
@@ -90,6 +92,6 @@ public struct GroupChange: Hashable, Sendable {
         self.init(members: now, joined: joined, left: left, changed: changed)
     }
 
-    /// Whether nobody has joined, left or changed.
+    /// Whether no member has joined, left or changed.
     public var isEmpty: Bool { joined.isEmpty && left.isEmpty && changed.isEmpty }
 }

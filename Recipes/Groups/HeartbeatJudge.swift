@@ -1,25 +1,25 @@
 import ConclaveCore
 
-/// Decides who is alive, suspect or dead from looks at a group: pure arithmetic over versions and a clock of one's own.
+/// Classifies a group's members as alive, suspect or dead from successive polls. It performs no I/O.
 ///
-/// A member beats by writing its node, so its version moves on; how long it has not is measured by the monitor's own
-/// clock, from the look that saw the last beat. No two machines' clocks are compared. Time in which the monitor itself
-/// could not look counts for nobody.
+/// A heartbeat writes the member's node, which increments its version. Silence is measured on the monitor's clock, from
+/// the poll that saw the last heartbeat, so the clocks of different machines are never compared. Time during which the
+/// monitor could not poll does not count as silence.
 package struct HeartbeatJudge: Sendable {
     private struct Record {
         var member: GroupMember
-        /// When the present version was seen first, by the monitor's clock.
+        /// When the member's current version was first seen, by the monitor's clock.
         var heard: Duration
         var condition: MemberHealth.Condition
     }
 
-    /// How many members that have gone are remembered.
+    /// The maximum number of departed members to remember.
     package static var memoryLimit: Int { RecipeLimits.remembered.value }
 
     private let suspectAfter: Duration?
     private let deadAfter: Duration?
     private var records: [NodeName: Record] = [:]
-    /// Those that have gone, the longest gone first.
+    /// The departed members, in order of departure.
     private var gone: [NodeName] = []
     private var lastLook: Duration?
 
@@ -28,13 +28,13 @@ package struct HeartbeatJudge: Sendable {
         self.deadAfter = deadAfter
     }
 
-    /// Takes a look at everybody who is there.
+    /// Records the result of one poll of the group.
     ///
     /// - Parameters:
-    ///   - now: by a clock that does not go back.
-    ///   - afterGap: whether the monitor could not look for a while before.
-    ///   - stalled: for how long the servers have kept this look waiting.
-    /// - Returns: those whose condition is another one than at the look before, sorted by name.
+    ///   - now: the current time on a monotonic clock.
+    ///   - afterGap: whether the monitor has been disconnected since the previous poll.
+    ///   - stalled: how long the servers delayed this poll.
+    /// - Returns: the members whose condition has changed since the previous poll, sorted by name.
     package mutating func look(
         _ members: [GroupMember], at now: Duration, afterGap: Bool = false, stalled: Duration = .zero
     ) -> [MemberHealth] {
@@ -72,7 +72,7 @@ package struct HeartbeatJudge: Sendable {
         return changed.sorted { NodeName($0.name) < NodeName($1.name) }
     }
 
-    /// Everybody who is there or is remembered, sorted by name.
+    /// Returns the health of all current members and remembered departed members, sorted by name.
     package func everybody(at now: Duration) -> [MemberHealth] {
         records.sorted { $0.key < $1.key }.map { health(of: $0.value, at: now) }
     }

@@ -10,17 +10,17 @@ public import ConclaveCore
 /// }
 /// ```
 ///
-/// A session proves that the process runs and reaches the servers; its node goes when it does not. Heartbeats prove
-/// more: the member itself writes its node by ``Membership/beat()`` from where the work is done, so work that hangs in
-/// a process that lives is found too.
+/// A member's session proves that its process runs and reaches the servers; otherwise its node disappears. Heartbeats
+/// prove more. If the code that does the work calls ``Membership/beat()``, the monitor also detects work that hangs in
+/// a live process.
 ///
-/// - **Guarantee**: a member whose node has gone is dead within one notification. A member that does not beat is
-///   suspect, then dead, at most one look later than asked. Nobody is suspected for time in which the monitor could not
-///   look itself.
-/// - **Layout**: that of ``Group``; members of Curator and kazoo count, but do not beat.
+/// - **Guarantee**: a member whose node is deleted is reported dead as soon as the watch fires. A silent member becomes
+///   suspect, and then dead, at most one poll after the configured time. Time during which the monitor could not poll
+///   does not count against any member.
+/// - **Layout**: the same as for ``Group``. Curator's and kazoo's members are included, but send no heartbeats.
 /// - **Cancellation**: ``reports`` ends.
-/// - **Session loss**: ``reports`` throws, or goes on with the next session of an `EnsembleClient`. A lost connection does not
-///   end it.
+/// - **Session loss**: ``reports`` throws, or continues on the next session of an `EnsembleClient`. A lost connection
+///   does not end it.
 /// - **Cost**: see `docs/FailureDetection.md`.
 /// - **Source**: the failure detector by timeouts as in Chandra and Toueg (1996), and ZooKeeper's ephemeral nodes.
 public struct HeartbeatMonitor: Sendable {
@@ -29,10 +29,10 @@ public struct HeartbeatMonitor: Sendable {
     private let deadAfter: Duration?
     private let interval: Duration?
 
-    /// The shortest time between two looks that the monitor chooses by itself.
+    /// The lower bound of the default polling interval.
     private static let shortestInterval = Duration.milliseconds(10)
 
-    /// A monitor of the group at a path.
+    /// Creates a monitor for the group at a path.
     ///
     /// - Parameters:
     ///   - client: the connection to the servers.
@@ -40,7 +40,7 @@ public struct HeartbeatMonitor: Sendable {
     ///   - suspectAfter: a member without a heartbeat for this long is suspect; choose a few times the interval of the
     ///     heartbeats. `nil` expects no heartbeats: then a member is dead only when its node has gone.
     ///   - deadAfter: a member without a heartbeat for this long is dead; `nil` leaves it suspect.
-    ///   - interval: how often to look (default: a quarter of the shorter of the two times).
+    ///   - interval: how often to poll. The default is a quarter of the shorter of `suspectAfter` and `deadAfter`.
     public init(
         _ client: any SessionSource, at path: String, suspectAfter: Duration? = nil, deadAfter: Duration? = nil,
         lookingEvery interval: Duration? = nil
@@ -52,32 +52,33 @@ public struct HeartbeatMonitor: Sendable {
         self.interval = interval ?? shortest.map { max(Self.shortestInterval, $0 / 4) }
     }
 
-    /// Everybody at first, then a report whenever somebody's condition changes.
+    /// A sequence that yields a report on all members, and then another whenever a member's condition changes.
     public var reports: Reports { Reports(monitor: self) }
 
-    /// The sequence behind ``HeartbeatMonitor/reports``. Each iterator judges by what it has seen itself.
+    /// The sequence behind ``HeartbeatMonitor/reports``. Each iterator polls and measures silence independently.
     public struct Reports: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = HeartbeatReport
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let monitor: HeartbeatMonitor
 
-        /// Starts to look.
+        /// Creates an iterator, which polls the group while `next()` is awaited.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(monitor: monitor) }
 
-        /// One observer.
+        /// An iterator over the reports of a monitor.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let group: Group
             private let interval: Duration?
             private var attempt: Attempt
             private var judge: HeartbeatJudge
             private let start: Instant
-            /// Since the last look; `nil` before the first, and when requests have failed since.
+            /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
+            /// failed request.
             private var connection: ConnectionWitness?
             private var isFirst = true
-            /// Whether to look at once instead of waiting for the interval, or for somebody to come or go.
+            /// Whether to poll at once, instead of waiting for the interval or for a member to join or leave.
             private var isDue = true
             private var hasEnded = false
 
@@ -101,7 +102,7 @@ public struct HeartbeatMonitor: Sendable {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> HeartbeatReport? {
@@ -122,14 +123,14 @@ public struct HeartbeatMonitor: Sendable {
                         let now = runtime.now.duration(since: start)
                         let isAfterGap = connection?.isUnbroken != true
                         if isAfterGap { connection = ConnectionWitness(of: attempt.client) }
-                        // Servers that keep a look waiting keep heartbeats waiting too.
+                        // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
                         let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
                         let changed = judge.look(members, at: now, afterGap: isAfterGap, stalled: stall)
                         guard isFirst || !changed.isEmpty else { continue }
                         isFirst = false
                         return HeartbeatReport(members: judge.everybody(at: now), changed: changed)
                     } catch {
-                        // Somebody has removed this client's watches.
+                        // This client's watches were removed, so read again and set new ones.
                         if error.code == .noWatcher { continue }
                         connection = nil
                         do throws(ZooKeeperError) {

@@ -2,37 +2,38 @@
 public struct MemberHealth: Hashable, Sendable {
     /// Why a member counts as dead.
     public enum Cause: Hashable, Sendable {
-        /// Its node has gone: it left, or its session is over.
+        /// The member's node is gone, because the member left or its session ended.
         case gone
-        /// Its node is there, but it has sent no heartbeat for too long: its session lives, its work does not go on.
+        /// The member's session is alive, but the member has sent no heartbeat for too long.
         case silent
     }
 
-    /// Its condition.
+    /// The monitor's verdict on a member.
     public enum Condition: Hashable, Sendable {
-        /// It is there, and its heartbeats come in time if they are expected.
+        /// The member's node exists, and any expected heartbeats arrive in time.
         case alive
-        /// It is there, but has sent no heartbeat for a while.
+        /// The member's node exists, but its last heartbeat is older than the monitor's `suspectAfter`.
         case suspect
-        /// It stopped. A member that beats or joins again is alive again.
+        /// The member has stopped. It becomes alive again if it sends a heartbeat or rejoins.
         case dead(Cause)
     }
 
-    /// The name of its node.
+    /// The name of the member's node.
     public let name: String
-    /// Its condition.
+    /// Whether the member is alive, suspect or dead.
     public let condition: Condition
-    /// When it was last heard: the time of its last write, milliseconds since 1970 by the leader's clock.
+    /// The time of the member's last write, in milliseconds since 1970 by the leader's clock.
     public let lastBeatMilliseconds: Int64
-    /// How long it has been silent, by the monitor's clock; counted from the monitor's first look at the earliest.
+    /// How long the member has been silent, by the monitor's clock. Time before the monitor's first poll does not
+    /// count.
     public let silence: Duration
     /// The member as it was last seen.
     public let member: GroupMember
 }
 
-/// What a ``HeartbeatMonitor`` has found out.
+/// The health of a group's members at one poll of a ``HeartbeatMonitor``.
 public struct HeartbeatReport: Hashable, Sendable {
-    /// All members, and those that have gone since the monitor began (the last thousand of them), sorted by name.
+    /// The current members and the last thousand that have left since the monitor started, sorted by name.
     public let members: [MemberHealth]
     /// The members whose condition has changed since the previous report; in the first report all of them.
     public let changed: [MemberHealth]

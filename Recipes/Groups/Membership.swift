@@ -4,8 +4,8 @@ import ConclaveSystem
 
 /// This client's membership of a group, as ``Group/join(as:payload:timeout:)`` returns it.
 ///
-/// It ends once: by ``leave()``, by loss, or when the last reference to it goes, which leaves in the background. While
-/// it lasts, a node that somebody removes is made again.
+/// The membership ends when you call ``leave()``, when it is lost, or when its last reference is released, which leaves
+/// in the background. Until then, the member's node is recreated if another client deletes it.
 public final class Membership: Sendable {
     let keeper: MembershipKeeper
 
@@ -22,22 +22,23 @@ public final class Membership: Sendable {
     /// The session that the node belongs to.
     public var session: SessionID { keeper.client.sessionID }
 
-    /// The payload that was given last.
+    /// The most recent payload passed when joining or updating.
     public var payload: [UInt8] { keeper.payload }
 
-    /// Whether it has neither been left nor lost.
+    /// Whether the membership has been neither left nor lost.
     public var isMember: Bool { keeper.ending.value == nil }
 
-    /// Why it was lost; `nil` while it lasts and after leaving.
+    /// Why the membership was lost; `nil` while it lasts and after leaving.
     public var loss: HoldLoss? { keeper.loss }
 
-    /// The transaction that made the present node.
+    /// The zxid that created the member's current node.
     package var incarnation: Zxid? { keeper.incarnation }
 
-    /// How it ended, if it has.
+    /// How the membership ended; `nil` while it lasts.
     package var end: Hold.Ending? { keeper.ending.value }
 
-    /// Waits for the end: the reason of a loss, or `nil` after leaving. Throws if the waiting task is cancelled.
+    /// Waits until the membership ends, and returns why it was lost, or `nil` after leaving. Throws if the waiting task
+    /// is cancelled.
     public func lost() async throws(CancellationError) -> HoldLoss? {
         switch try await keeper.ending.wait() {
         case .released: nil
@@ -45,22 +46,23 @@ public final class Membership: Sendable {
         }
     }
 
-    /// Replaces the payload. Everybody who follows the group gets the new one.
+    /// Replaces the payload, which notifies the group's subscribers. Like a read, the write is retried after a lost
+    /// connection.
     ///
-    /// - Throws: `holdLost` if the membership has ended. It is repeated after a lost connection, as reads are.
+    /// - Throws: `holdLost` if the membership has ended.
     /// - Cost: one request.
     public func update(_ payload: [UInt8]) async throws(ZooKeeperError) { try await keeper.write(payload) }
 
     /// Sends a heartbeat: writes the payload again, so that the version and the time of the node change.
     ///
-    /// Subscribers of the group read the node again and find nothing new; see ``HeartbeatMonitor``. It is repeated after a lost
-    /// connection, as reads are.
+    /// A ``HeartbeatMonitor`` notices the heartbeat. The group's subscribers read the node again but report no change.
+    /// Like a read, the write is retried after a lost connection.
     ///
     /// - Cost: one request.
     public func beat() async throws(ZooKeeperError) { try await keeper.write(nil) }
 
-    /// Leaves the group. Returns when the node has gone, or goes by itself with the session.
+    /// Leaves the group. Returns when the member's node has been deleted, or is left to expire with its session.
     ///
-    /// - Cost: three requests: the node is removed only if it is this session's own.
+    /// - Cost: three requests, because the node is deleted only after checking that this session owns it.
     public func leave() async { await keeper.leave() }
 }

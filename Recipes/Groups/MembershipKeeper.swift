@@ -3,21 +3,22 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Keeps the node of a member in its place until the membership ends.
+/// Creates a member's node, and recreates it after a deletion or a session loss until the membership ends.
 final class MembershipKeeper: Sendable {
-    /// What to do with a node that belongs to no session.
+    /// What a join does if a persistent node already has the member's name.
     enum Leftovers {
-        /// Wait until somebody removes it.
+        /// Leave the node alone, and treat the name as taken until another client removes the node.
         case respect
-        /// Put the ephemeral one in its place, in one transaction, if its data is of this kind. Others are another recipe's.
+        /// Atomically replace the node with the member's ephemeral node if the closure accepts its data. Otherwise it
+        /// belongs to another recipe, and the join fails.
         case replace(@Sendable ([UInt8]) -> Bool)
     }
 
-    /// For whom an attempt waits that finds another session's node.
+    /// The sessions for whose node a join waits when the name is taken. A node of any other session fails the join.
     enum Waiting {
         case everybody
         case nobody
-        /// Those sessions, which are lost.
+        /// Wait only for this member's own lost sessions, whose nodes will expire.
         case sessions(Set<SessionID>)
 
         func includes(_ owner: SessionID) -> Bool {
@@ -36,15 +37,16 @@ final class MembershipKeeper: Sendable {
     let ending = OneShot<Hold.Ending>()
 
     private struct State {
-        /// The session of the present node.
+        /// The session on which the member's node is currently maintained.
         var client: ZooKeeperClient
-        /// The session of the last node that was made. If that is a lost one, the servers may not know it yet.
+        /// The session that last created the node. If this client has lost that session, the servers may not have
+        /// expired it yet.
         var owner: SessionID?
         var payload: [UInt8]
-        /// The transaction that made the present node.
+        /// The zxid that created the current node.
         var incarnation: Zxid?
         var task: Task<Void, Never>?
-        /// Keeps the present session open for a body.
+        /// Keeps the current session open while a body runs as this member.
         var scope: SessionScope?
     }
 
@@ -61,7 +63,7 @@ final class MembershipKeeper: Sendable {
         state = Mutex(State(client: client, payload: payload))
     }
 
-    /// The session of the present node.
+    /// The session on which the member's node is currently maintained.
     var client: ZooKeeperClient { state.withLock { $0.client } }
 
     var payload: [UInt8] { state.withLock { $0.payload } }
@@ -71,7 +73,8 @@ final class MembershipKeeper: Sendable {
         return loss
     }
 
-    /// Starts to look after the node that this transaction has made. Detached: the caller's cancellation ends nothing.
+    /// Starts maintaining the node that was created at zxid `incarnation`. The task is detached, so cancelling the
+    /// caller does not end the membership.
     func begin(_ incarnation: Zxid) {
         state.withLock { ($0.incarnation, $0.owner) = (incarnation, $0.client.sessionID) }
         let task = Task.detached(executorPreference: client.runtime.executor) { [self] in await keep() }
@@ -81,10 +84,10 @@ final class MembershipKeeper: Sendable {
 
     var incarnation: Zxid? { state.withLock { $0.incarnation } }
 
-    /// The session that made the last node.
+    /// The session that last created the member's node.
     var owner: SessionID? { state.withLock { $0.owner } }
 
-    /// A scope for a body that works as this member, which moves on with it from session to session.
+    /// Opens a scope for a body that runs as this member. The scope follows the membership to each new session.
     func openScope() -> SessionScope {
         state.withLock { state in
             let scope = SessionScope(of: state.client, at: path)
@@ -95,20 +98,20 @@ final class MembershipKeeper: Sendable {
 
     // MARK: - Joining
 
-    /// Makes the node. Of two sessions that want the name the second waits until the node of the first has gone, or is told
-    /// `nodeExists` if it is not to wait.
+    /// Creates the member's node. If another session has the name, waits for its node to disappear or throws
+    /// `nodeExists`, depending on `others`.
     ///
-    /// The name does not tell whose node it is. One that is found counts as this attempt's only if this session owns it, an
-    /// answer was lost *and* it is younger than all that was seen before: an earlier membership of this client may still be
-    /// on its way out.
+    /// The name does not identify the attempt. An existing node counts as this attempt's only if a reply was lost, this
+    /// session owns the node, *and* the node is newer than the last zxid seen before the attempt. An older node may
+    /// belong to an earlier membership of this client that is still being removed.
     ///
-    /// - Returns: the transaction that made it.
+    /// - Returns: the zxid that created the node.
     func join(
         _ attempt: Attempt, waitingFor others: Waiting, _ leftovers: Leftovers
     ) async throws(ZooKeeperError) -> Zxid {
         let client = attempt.client
         let seen = client.lastZxidSeen
-        // Whether the answer is missing that tells of a node that was made.
+        // `mayExist` is true while this attempt may have created the node without having learned its zxid.
         var (mayExist, rounds) = (false, 0)
         do throws(ZooKeeperError) {
             while rounds <= RecipeLimits.attempts.value {
@@ -132,7 +135,7 @@ final class MembershipKeeper: Sendable {
                             .nodeExists, path: path, message: "another session is a member under that name")
                     }
                 } catch {
-                    // Somebody has removed this client's watches: it looks again.
+                    // If only this client's watches were removed, loop again to read and set new ones.
                     if error.code != .noWatcher { try await attempt.recover(from: error) }
                 }
             }
@@ -152,7 +155,8 @@ final class MembershipKeeper: Sendable {
         }
     }
 
-    /// - Returns: `false` if the node has changed since it was found.
+    /// Replaces a leftover persistent node with the member's node. Returns `false` if the leftover has changed since it
+    /// was found.
     private func replace(if isLeftover: ([UInt8]) -> Bool, _ client: ZooKeeperClient) async throws(ZooKeeperError)
         -> Bool
     {
@@ -170,7 +174,7 @@ final class MembershipKeeper: Sendable {
         }
     }
 
-    // MARK: - Staying
+    // MARK: - Maintaining the node
 
     private func keep() async {
         var lost: Set<SessionID> = []
@@ -178,7 +182,7 @@ final class MembershipKeeper: Sendable {
             let client = client
             let attempt = Attempt(client, path, acl)
             do throws(ZooKeeperError) {
-                // The servers may not know yet that the session is lost.
+                // The servers may not have expired the lost sessions yet, so wait for the old node to disappear.
                 if !lost.isEmpty { try await join(again: attempt, waitingFor: .sessions(lost)) }
                 lost = []
                 while ending.value == nil, let incarnation {
@@ -188,7 +192,8 @@ final class MembershipKeeper: Sendable {
                 return
             } catch {
                 if error.code == .cancelled { return }
-                // If the session lives, the name is another one's now, or the node cannot be made.
+                // Move to the next session if there is one. An error on a live session means that another client has
+                // the name or that the node cannot be created, which ends the membership.
                 guard let next = try? sessions.successor(of: client, after: error),
                     MembershipRegistry.shared.insert(path, of: next)
                 else { return end(error.isSessionOver ? .sessionOver : .nodeRemoved) }
@@ -207,14 +212,14 @@ final class MembershipKeeper: Sendable {
     private func join(again attempt: Attempt, waitingFor others: Waiting) async throws(ZooKeeperError) {
         let next = try await join(attempt, waitingFor: others, .respect)
         state.withLock { ($0.incarnation, $0.owner) = (next, attempt.client.sessionID) }
-        // Left in the meantime: what has just been made goes again.
+        // If the member has left during the rejoin, delete the node that was just created.
         if ending.value != nil { attempt.client.cleaner.disown(path, incarnation: next) }
     }
 
-    /// Returns when there is no node of this incarnation at the path any more.
+    /// Waits until the node created at zxid `incarnation` no longer exists.
     ///
-    /// The watch is one on the node's children: an ephemeral node never has any, so it fires when the node is deleted and
-    /// not each time its data is written.
+    /// It uses a child watch. An ephemeral node has no children, so that watch fires only on deletion, and not on every
+    /// write of the data.
     private func waitUntilGone(_ incarnation: Zxid, _ attempt: Attempt) async throws(ZooKeeperError) {
         while true {
             do throws(ZooKeeperError) {
@@ -223,7 +228,7 @@ final class MembershipKeeper: Sendable {
             } catch {
                 switch error.code {
                 case .noNode: return
-                // Somebody has removed this client's watches.
+                // This client's watches were removed, so read again and set new ones.
                 case .noWatcher: continue
                 default: try await attempt.recover(from: error)
                 }
@@ -231,19 +236,19 @@ final class MembershipKeeper: Sendable {
         }
     }
 
-    // MARK: - The end
+    // MARK: - Ending
 
     private func end(_ loss: HoldLoss) { finish(.lost(loss)) }
 
-    /// Ends it as lost if its session is over and there is no other, or is being closed behind the caller's back. The end of
-    /// a body may come here before the keeper has woken.
+    /// Marks the membership as lost if its last session is over, or if the client is closing although the caller was
+    /// not cancelled. A body can finish before the background task has noticed either.
     func confirm() {
         let client = client
         let isOver = client.state.isOver && sessions.session === client
         if isOver || client.scopes.isClosing && !Task.isCancelled { end(.sessionOver) }
     }
 
-    /// Ends it, unless it has ended already; the node stays where it is.
+    /// Ends the membership without deleting its node. Returns `false` if it had already ended.
     @discardableResult
     func finish(_ how: Hold.Ending) -> Bool {
         guard ending.fire(how) else { return false }
@@ -252,23 +257,25 @@ final class MembershipKeeper: Sendable {
         return true
     }
 
-    /// Writes a new payload, or the present one again.
+    /// Writes a new payload. With `nil`, rewrites the current payload as a heartbeat.
     func write(_ new: [UInt8]?) async throws(ZooKeeperError) {
         guard ending.value == nil else { throw lostError() }
         if let new { state.withLock { $0.payload = new } }
         let client = client
         do {
-            // What is repeated is the newest payload, and only while the name is still this membership's.
+            // Each retry writes the newest payload, and first checks that the membership still holds the name.
             try await client.ask { client throws(ZooKeeperError) in
                 guard ending.value == nil else { throw lostError() }
                 try await client.setData(at: path, to: payload)
             }
         } catch {
-            // Without a node, or with another session, the keeper makes it again, with the new payload.
+            // If the node is missing or a new session follows, the background task recreates the node with the new
+            // payload.
             if error.code == .noNode { return }
             guard error.isSessionOver else { throw error }
             if (try? sessions.successor(of: client, after: error)) != nil { return }
-            // Whoever is cancelled is not told of the next session.
+            // A cancelled task is not given the next session, so its absence does not prove that the membership is
+            // lost.
             if Task.isCancelled { throw ZooKeeperError(.cancelled, path: path) }
             end(.sessionOver)
             throw lostError(underlying: error)
@@ -293,9 +300,11 @@ final class MembershipKeeper: Sendable {
     }
 }
 
-/// The names under which the clients of this process are members or about to be: no client is twice under one.
+/// Tracks the member names that each client in this process holds or is acquiring, so that no client uses a name twice
+/// at once.
 ///
-/// So a node of the own session at a path is either what this attempt has made, or what an earlier one leaves behind.
+/// A node that a joining client's own session owns is therefore either from that join, or left over from an earlier
+/// membership.
 final class MembershipRegistry: Sendable {
     static let shared = MembershipRegistry()
 
@@ -306,7 +315,7 @@ final class MembershipRegistry: Sendable {
 
     private let taken = Mutex<Set<Key>>([])
 
-    /// Whether the name was free; then it is taken.
+    /// Reserves a member's path for a client. Returns `false` if that client has already reserved it.
     func insert(_ path: String, of client: ZooKeeperClient) -> Bool {
         taken.withLock { $0.insert(Key(client: ObjectIdentifier(client), path: NodeName(path))).inserted }
     }

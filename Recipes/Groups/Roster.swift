@@ -1,20 +1,20 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What a subscriber knows of a group, and what it has to read next.
+/// A subscriber's cached view of a group, which tracks the nodes that must be read again.
 struct Roster {
     private let path: String
-    /// The names of the last listing that are not known to have gone, sorted.
+    /// The sorted names from the last listing, without those found missing since.
     private var names: [NodeName] = []
-    /// Those whose nodes have not changed since they were read.
+    /// The members whose nodes have not changed since they were read.
     private var known: [NodeName: GroupMember] = [:]
-    /// Whether the names may be other ones by now.
+    /// Whether the group's children may have changed since the last listing.
     private(set) var needsListing = true
     private var last: [GroupMember]?
 
     init(of path: String) { self.path = path }
 
-    /// A watch has fired at this path: the group's or that of a member.
+    /// Records that a watch has fired, on either the group's node or a member's node.
     mutating func changed(_ changed: String) {
         if changed.isSameNode(as: path) {
             needsListing = true
@@ -23,7 +23,7 @@ struct Roster {
         }
     }
 
-    /// Nobody knows what has happened since the last reading.
+    /// Invalidates the whole view, because watch events may have been missed.
     mutating func forget() {
         needsListing = true
         known = [:]
@@ -36,17 +36,18 @@ struct Roster {
         known = known.filter { current.contains($0.key) }
     }
 
-    /// Who is new or has changed.
+    /// The names of the members that are new or have changed, and so must be read.
     var unread: [NodeName] { names.filter { known[$0] == nil } }
 
-    /// Takes the nodes of those who were unread, in their order; `nil` for who is missing.
+    /// Records the results of reading the `unread` members, in the same order. A missing node is `nil`.
     mutating func read(_ nodes: [NodeData?], of unread: [NodeName]) {
         for (name, node) in zip(unread, nodes) { known[name] = GroupMember.named(name.text, node: node) }
-        // Who is missing has left since the listing; should it come back, the watch on the children tells.
+        // A missing member has left since the listing. If it rejoins, the child watch fires.
         names.removeAll { known[$0] == nil }
     }
 
-    /// What has changed since the last change that was told, when everybody has been read; `nil` if nothing has.
+    /// Returns the difference from the last reported state, or `nil` if there is none. Call it after all members have
+    /// been read.
     mutating func change() -> GroupChange? {
         let now = names.compactMap { known[$0] }
         let change = GroupChange(from: last ?? [], to: now)

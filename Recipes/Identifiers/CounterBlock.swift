@@ -1,9 +1,9 @@
-/// A run of numbers that belongs to one client: taken from the shared counter at once, given out one by one.
+/// A range of ids that one client has reserved from the shared counter, and hands out one at a time.
 package struct CounterBlock: Hashable, Sendable {
     private var next: Int64
     private let end: Int64
 
-    /// The block that begins where the counter stood.
+    /// Creates the block of `size` ids that starts at the counter's current value.
     ///
     /// - Returns: `nil` if the counter cannot be advanced by `size`.
     package init?(from counter: Int64, size: Int) {
@@ -14,7 +14,7 @@ package struct CounterBlock: Hashable, Sendable {
         self.end = end
     }
 
-    /// Where the counter stands once the block is taken.
+    /// The counter's value after this block has been reserved.
     package var counterAfter: Int64 { end }
 
     /// Whether every number has been drawn.
@@ -27,14 +27,14 @@ package struct CounterBlock: Hashable, Sendable {
         return next
     }
 
-    /// Reads the counter's node: 8 bytes big-endian as Curator's `DistributedAtomicLong` keeps them, empty for zero.
+    /// Decodes the counter's data: 8 big-endian bytes, as in Curator's `DistributedAtomicLong`. Empty data means zero.
     package static func decode(_ bytes: [UInt8]) -> Int64? {
         if bytes.isEmpty { return 0 }
         guard bytes.count == 8 else { return nil }
         return Int64(bitPattern: bytes.reduce(0) { $0 << 8 | UInt64($1) })
     }
 
-    /// The counter as its node keeps it.
+    /// Encodes the counter as 8 big-endian bytes.
     package static func encode(_ counter: Int64) -> [UInt8] {
         (0..<8).map { UInt8(truncatingIfNeeded: counter >> Int64(56 - 8 * $0)) }
     }

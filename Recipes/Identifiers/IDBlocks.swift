@@ -3,13 +3,13 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Ids from a counter in a node's data, which is advanced by a block at a time.
+/// Issues ids from a counter in a node's data, reserving a block of ids with each write.
 final class IDBlocks: Sendable {
     private struct State {
         var block: CounterBlock?
-        /// The outcome of taking the next block, while one is being taken.
+        /// The reservation of the next block that is in progress, and the session that performs it.
         var refill: (outcome: OneShot<ZooKeeperError?>, client: ZooKeeperClient)?
-        /// The `czxid` of the counter: if the node was made anew it counts from zero again and must not be trusted.
+        /// The `czxid` of the counter's node. A recreated node would count from zero again and repeat ids.
         var counterCreated: Zxid?
         var last: Int64 = -1
     }
@@ -41,11 +41,11 @@ final class IDBlocks: Sendable {
         }
     }
 
-    /// Takes the next block, once for all who wait: they share the requests, which go on when one of them is cancelled.
+    /// Reserves the next block. Concurrent callers share one reservation, which continues if one of them is cancelled.
     private func takeBlock(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
         let refill = state.withLock { state -> (outcome: OneShot<ZooKeeperError?>, client: ZooKeeperClient)? in
             if let refill = state.refill { return refill }
-            // Another caller's request came to its end between this caller's look and here.
+            // Another caller's reservation may have completed since this caller found the block empty.
             if state.block?.isEmpty == false { return nil }
             let refill = OneShot<ZooKeeperError?>()
             Task.detached(executorPreference: client.runtime.executor) { refill.fire(await self.refill(client)) }
@@ -58,7 +58,8 @@ final class IDBlocks: Sendable {
         } catch {
             throw ZooKeeperError(.cancelled, path: path)
         }
-        // Of an earlier session it says nothing about this one.
+        // If the reservation failed because an earlier session ended, ignore the error and let the caller retry on its
+        // own session.
         if let failure, !failure.isSessionOver || refill?.client === client { throw failure }
     }
 
@@ -73,7 +74,7 @@ final class IDBlocks: Sendable {
         }
     }
 
-    /// Moves the counter on by compare-and-set, again and again until nobody else did in between.
+    /// Advances the counter by one block with compare-and-set, retrying after each conflict.
     private func advance(
         known: Zxid?, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> (block: CounterBlock, counterCreated: Zxid) {
@@ -95,7 +96,8 @@ final class IDBlocks: Sendable {
                 try await client.setData(at: path, to: bytes, version: node.stat.version)
                 return (taken, node.stat.czxid)
             } catch {
-                // Somebody else has made the node or taken this block, or a container has gone.
+                // Retry if another client has created the node or reserved this block, or if the server has removed an
+                // empty container.
                 if error.code == .noNode { vanished += 1 }
                 guard [.nodeExists, .badVersion, .noNode].contains(error.code), vanished <= RecipeLimits.attempts.value
                 else { throw error }
@@ -104,11 +106,12 @@ final class IDBlocks: Sendable {
     }
 
     private func counter(in node: NodeData) throws(ZooKeeperError) -> Int64 {
-        // Earlier releases leave the node empty when they draw ids from its children: go on above all that it has ever had.
+        // Earlier releases leave the node empty when they issue ids from sequential children. Continue from the number
+        // of children ever created, so that no id repeats.
         if node.bytes.isEmpty {
             return (Int64(UInt32(bitPattern: node.stat.cversion)) + Int64(node.stat.numChildren)) / 2
         }
-        // Eight letters are somebody's value.
+        // Eight printable characters are a stored text value, not a counter.
         let isText = node.bytes.allSatisfy((UInt8(ascii: " ")...UInt8(ascii: "~")).contains)
         guard !isText, let counter = CounterBlock.decode(node.bytes), counter >= 0 else {
             throw IDNodes.noCounter(node.bytes, at: path, for: "ids in blocks")

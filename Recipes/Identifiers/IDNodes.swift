@@ -2,12 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Ids from the counter that the servers keep for a node's children.
+/// Issues ids by creating sequential children of a node.
 ///
-/// The node's data is ``marker``, which says two things: the node stays (``LastingNode``), and its ids are not drawn in blocks.
-/// A node that holds a value keeps it, and is pinned.
+/// The node's data is set to ``marker``, which records that the node cannot be removed as a container
+/// (``LastingNode``), and that it does not issue ids in blocks. A node that already holds a value keeps that value, and
+/// only gets a persistent child that pins it.
 struct IDNodes: Hashable, Sendable {
-    /// The wish for one id.
+    /// A request for one id, which may share a transaction with concurrent requests.
     private struct Draw: BatchedCall {
         typealias Answer = Int64
         static var width: Int { 4 }
@@ -22,9 +23,9 @@ struct IDNodes: Hashable, Sendable {
     let areKept: Bool
     let acl: [ACL]
 
-    /// The error for data that is no counter.
+    /// Returns the error for a node whose data is not a counter.
     ///
-    /// - Parameter recipe: who wanted one, with its article.
+    /// - Parameter recipe: the recipe that expected a counter, as the message names it, such as "a counter".
     static func noCounter(_ bytes: [UInt8], at path: String, for recipe: String) -> ZooKeeperError {
         ZooKeeperError(
             .dataInconsistency, path: path,
@@ -33,7 +34,9 @@ struct IDNodes: Hashable, Sendable {
                 : "the node's data is not a counter")
     }
 
-    /// - Parameter sessions: whose next session cleans up if this one is lost.
+    /// Returns a new id.
+    ///
+    /// - Parameter sessions: provides the session that deletes leftover nodes if `client`'s session is lost.
     func draw(_ client: ZooKeeperClient, from sessions: any SessionSource) async throws(ZooKeeperError) -> Int64 {
         let drawn = try await CallBatcher.run(Draw(key: self), with: client) { tickets in
             do throws(ZooKeeperError) {
@@ -47,7 +50,8 @@ struct IDNodes: Hashable, Sendable {
         return drawn
     }
 
-    /// Makes so many nodes in one transaction, and deletes those that are not to stay.
+    /// Creates `count` sequential nodes in one transaction and returns their paths. Deletes them again unless they are
+    /// to be kept.
     private func draw(
         _ count: Int, _ client: ZooKeeperClient, _ sessions: any SessionSource
     ) async throws(ZooKeeperError) -> [String] {
@@ -57,7 +61,7 @@ struct IDNodes: Hashable, Sendable {
             let name = NodePath.text(of: areKept ? "id-" : "_c_\(attempt.text)-id-", below: path)
             nodes = try await create(count, name, client)
         } catch {
-            // A node of a session that was lost stays too: it is persistent.
+            // The nodes are persistent, so they need cleaning up even if the session has expired.
             if !areKept, error.isOutcomeUnknown || error.code == .sessionExpired {
                 sessions.session.cleaner.repair("remove the nodes of unused ids", at: path) {
                     client throws(ZooKeeperError) in
@@ -76,7 +80,7 @@ struct IDNodes: Hashable, Sendable {
             return .failure(
                 ZooKeeperError(.protocolViolation, path: node, message: "the server appended no sequence number"))
         }
-        // Servers stay at the last number, so the end comes before it.
+        // An exhausted counter repeats its last number, so stop issuing ids before that number is reached.
         return (0...ContenderName.lastSequence).contains(number) ? .success(Int64(number)) : .failure(exhausted)
     }
 
@@ -87,7 +91,8 @@ struct IDNodes: Hashable, Sendable {
                 "the path has given out ids up to \(ContenderName.lastSequence); use a fresh path, or ids in blocks")
     }
 
-    /// Makes the sequential nodes, below the very node that was found fit.
+    /// Creates the sequential nodes, with a version check that ensures that the parent is still the node that `prepare`
+    /// validated.
     private func create(_ count: Int, _ name: String, _ client: ZooKeeperClient) async throws(ZooKeeperError)
         -> [String]
     {
@@ -104,7 +109,7 @@ struct IDNodes: Hashable, Sendable {
                 return nodes
             } catch {
                 if error.code == .nodeExists, error.path != path { throw exhausted }
-                // The node has been made, written or removed meanwhile.
+                // The parent has been created, written or removed meanwhile, so validate it again.
                 guard [.nodeExists, .badVersion, .noNode].contains(error.code) else { throw error }
                 versions[path] = .none
             }
@@ -112,10 +117,10 @@ struct IDNodes: Hashable, Sendable {
         throw ZooKeeperError(.badVersion, path: path, message: "another client changed the node repeatedly")
     }
 
-    /// Sees to it that the node exists, stays, and gives out no blocks.
+    /// Ensures that the parent exists, cannot be removed as a container, and does not issue ids in blocks.
     ///
-    /// - Returns: its version then. That of a marker is not 0, as that of a container made in its place would be. `nil` if this
-    ///   client may not read or write it.
+    /// - Returns: the parent's version; `nil` if this client may not read or write it. A marked parent never has
+    ///   version 0, which distinguishes it from a container created in its place.
     private func prepare(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int32? {
         let lasting = LastingNode(client, at: path, acl: acl)
         let node: NodeData?
@@ -132,7 +137,7 @@ struct IDNodes: Hashable, Sendable {
         if node.bytes == Self.marker {
             return node.stat.version != 0 ? node.stat.version : try await mark(over: 0, client)
         }
-        // Text of eight bytes does not begin with a zero.
+        // Eight bytes that start with a zero are a counter, because text does not start with a zero byte.
         guard node.bytes.count != 8 || node.bytes[0] != 0 else {
             throw ZooKeeperError(
                 .dataInconsistency, path: path,
@@ -152,14 +157,16 @@ struct IDNodes: Hashable, Sendable {
         }
     }
 
-    /// Deletes in the background; beyond the limit the caller waits, so that deletions keep up with numbers.
+    /// Deletes the nodes in the background. If too many deletions are pending, the caller waits, so that ids are not
+    /// issued faster than nodes are deleted.
     private func delete(_ nodes: [String], _ client: ZooKeeperClient) async {
         let deletion = client.cleaner.repair("remove the nodes of drawn ids", at: path) {
             client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 if nodes.count > 1 { return _ = try await client.transaction(nodes.map { .delete($0) }) }
             } catch let error where error.code == .noNode {
-                // Somebody has removed one, or an answer was lost.
+                // Another client, or a request whose reply was lost, has deleted some of the nodes. Delete the rest
+                // individually.
             }
             for node in nodes { try await client.deleteIfPresent(node) }
         }

@@ -1,31 +1,31 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// Draws numbers that no other client of the ensemble gets.
+/// Generates ids that are unique among all clients of an ensemble.
 ///
 /// ```swift
 /// let orders = SequentialIDs(client, at: "/ids/orders")
 /// let number = try await orders.next()
 /// ```
 ///
-/// It keeps state, the rest of its block: make one for a path and keep it.
+/// The object holds the unused part of its current block of ids, so create one for each path and reuse it.
 ///
-/// - **Guarantee**: no number is given out twice, by whatever client; those of one object grow strictly. In the form
-///   ``Form/sequentialNodes(kept:)`` a number drawn after another was returned is greater, across all clients; in
-///   blocks only within one object, because others may be using up older blocks.
+/// - **Guarantee**: no id is issued twice, and the ids from one object strictly increase. With
+///   ``Form/sequentialNodes(kept:)``, an id is greater than every id returned to any client before it was requested.
+///   With blocks this holds only within one object, because other objects may still be using older blocks.
 /// - **Gaps** appear when a block is not used up, a connection is lost or a task is cancelled in between.
 /// - **Cancellation** ends the call at once; the number that was being drawn is lost.
-/// - **Session loss**: `next()` throws, or goes on with the next session of an `EnsembleClient`.
+/// - **Session loss**: `next()` throws, or continues on the next session of an `EnsembleClient`.
 /// - **Limits**: 2,146,483,648 numbers from sequential nodes, 2⁶³ in blocks.
 /// - **Cost**: see `docs/SequentialIDs.md`.
 /// - **Source**: ZooKeeper's sequential nodes; Curator's `DistributedAtomicLong` for the counter's layout.
 public final class SequentialIDs: Sendable {
-    /// Where numbers come from.
+    /// The mechanism that generates the ids.
     public enum Form: Hashable, Sendable {
-        /// The counter that the server keeps for the node's children: persistent sequential nodes.
+        /// Ids are the sequence numbers of persistent sequential nodes.
         ///
-        /// Nodes are deleted after their number has been read, unless they are to be kept as a record, when they are
-        /// named `<path>/id-<number>` and one whose number nobody has read may be among them.
+        /// Each node is deleted once its number has been read. With `kept`, the nodes stay as a record named
+        /// `<path>/id-<number>`, and may include ids that no caller received.
         case sequentialNodes(kept: Bool = false)
         /// A counter in the node's data, advanced by compare-and-set in blocks of this size, at least 1.
         case blocks(of: Int)
@@ -39,13 +39,13 @@ public final class SequentialIDs: Sendable {
     private let sessions: any SessionSource
     private let source: Source
 
-    /// Numbers drawn at a path, which is created when the first is drawn.
+    /// Creates a generator at a path. The node is created when the first id is requested.
     ///
     /// - Parameters:
-    ///   - client: the session that draws.
-    ///   - path: the node that counts; deleting it starts the numbers anew.
-    ///   - form: where numbers come from; a path that gives them out in one form refuses the other.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - client: the session that requests the ids.
+    ///   - path: the counter's node. Deleting it restarts the ids.
+    ///   - form: how ids are generated. A path that is used with one form rejects the other form.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, form: Form = .sequentialNodes(), acl: [ACL] = .clientDefault
     ) {
@@ -57,13 +57,13 @@ public final class SequentialIDs: Sendable {
             }
     }
 
-    /// Draws a number: 0 or greater.
+    /// Returns a new id, which is 0 or greater.
     ///
-    /// - Throws: `dataInconsistency` if the path counts in the other form, or if the counter is damaged or was made anew since
-    ///   this object drew its last number; `sequenceExhausted` when numbers are used up; else what a request threw. After a
-    ///   lost connection a number may have been used up, never given out twice.
+    /// - Throws: `dataInconsistency` if the path uses the other form, or if the counter is corrupt or was recreated
+    ///   since this object's last id; `sequenceExhausted` when the ids are used up; the error of a failed request. A
+    ///   lost connection may skip an id, but never duplicates one.
     public func next() async throws(ZooKeeperError) -> Int64 {
-        // A number that was drawn by a session that is lost is used up.
+        // Retrying is safe, because an id generated on a lost session is only skipped.
         try await sessions.ask { client throws(ZooKeeperError) in
             switch source {
             case .nodes(let nodes): try await nodes.draw(client, from: sessions)

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Which of several instances is next: pure arithmetic over their ids.
+/// The load-balancing state of a ``ServicePicker``. It chooses among instance ids and performs no I/O.
 package struct PickOrder: Sendable {
     package private(set) var uses: [NodeName: Int] = [:]
     private var avoided: [NodeName: ContinuousClock.Instant] = [:]
@@ -9,10 +9,10 @@ package struct PickOrder: Sendable {
 
     package init(_ strategy: PickStrategy) { self.strategy = strategy }
 
-    /// Picks one.
+    /// Picks the next instance.
     ///
-    /// - Parameter ids: sorted. Those that are avoided are taken only if there is no other.
-    /// - Returns: the index of the pick; `nil` if there are none.
+    /// - Parameter ids: the instance ids, sorted. An avoided instance is picked only if all instances are avoided.
+    /// - Returns: the index of the pick in `ids`; `nil` if `ids` is empty.
     package mutating func pick(
         from ids: [NodeName], now: ContinuousClock.Instant, using random: inout some RandomNumberGenerator
     ) -> Int? {
@@ -37,19 +37,20 @@ package struct PickOrder: Sendable {
         return pick
     }
 
-    /// Counts a use that begins.
+    /// Records that a use of an instance has begun.
     package mutating func begin(_ id: NodeName) { uses[id, default: 0] += 1 }
 
-    /// Counts a use that has ended.
+    /// Records that a use of an instance has ended.
     package mutating func end(_ id: NodeName) {
         guard let count = uses[id] else { return }
         uses[id] = count > 1 ? count - 1 : nil
     }
 
-    /// Passes over an instance until a moment.
+    /// Avoids an instance until the given time.
     package mutating func avoid(_ id: NodeName, until end: ContinuousClock.Instant) { avoided[id] = end }
 
-    /// The first behind the last pick, so that nobody is left out or taken twice when others come and go.
+    /// Returns the first candidate whose id follows the last pick. Rotating by id, not by index, skips or repeats no
+    /// instance when others come and go.
     private func following(_ candidates: [Int], _ ids: [NodeName]) -> Int {
         guard let last else { return candidates[0] }
         return candidates.first { last < ids[$0] } ?? candidates[0]
@@ -58,12 +59,12 @@ package struct PickOrder: Sendable {
 
 /// How a ``ServicePicker`` chooses.
 public enum PickStrategy: String, Hashable, Sendable, CaseIterable {
-    /// One after the other, in the order of their ids.
+    /// Picks the instances in turn, in the order of their ids.
     case roundRobin
-    /// Any.
+    /// Picks an instance at random.
     case random
-    /// The same one for as long as it is there.
+    /// Picks the same instance for as long as it is available.
     case sticky
-    /// The one with the fewest uses under way through this picker; among equals one after the other.
+    /// Picks the instance with the fewest uses in progress through this picker, and breaks ties by round robin.
     case leastUsed
 }

@@ -4,8 +4,8 @@ import Synchronization
 
 /// A copy of the instances of a service, which watches keep up to date; see ``Services``.
 ///
-/// Readiness, staleness, session loss and cost are those of ``ChildrenCache``: the last picture stays readable when the
-/// connection is lost, which is better for clients of a service than none.
+/// Readiness, staleness, session loss and cost are the same as for ``ChildrenCache``. The last known instances stay
+/// readable when the connection is lost, because a stale list is more useful to a service's clients than none.
 public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
     private struct Decoded {
         var zxid: Zxid
@@ -20,7 +20,7 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
         cache = ChildrenCache(client, at: path, limits: limits)
     }
 
-    /// The instances, in the order of their ids; those that cannot be read as this type are left out. Cost: O(n log n).
+    /// The instances, sorted by id, without those that cannot be decoded. Cost: O(n log n).
     public var instances: [ServiceInstance<Metadata>] {
         let nodes = cache.nodes
         return decoded.withLock { decoded in
@@ -28,7 +28,7 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
             return nodes.compactMap { node in
                 let path = NodeName(node.path)
                 if let known = decoded[path], known.zxid == node.stat.mzxid { return known.instance }
-                // What is no instance of this kind is left out.
+                // Skip nodes that cannot be decoded as an instance with this metadata type.
                 let instance = try? ServiceInstance<Metadata>(configurationBytes: node.bytes)
                 decoded[path] = Decoded(zxid: node.stat.mzxid, instance: instance)
                 return instance
@@ -42,29 +42,29 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
     /// Returns when all instances have been read once.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) { try await cache.ready(timeout: timeout) }
 
-    /// The instances, whenever they have changed: the present ones first; the latest wins.
+    /// A sequence that yields the current instances, and the latest list again after each change.
     ///
     /// Ends with `nil` when the iterating task is cancelled or the directory closed, throws when the session is over.
     public var updates: Updates { Updates(directory: self) }
 
-    /// Stops following. What has been read stays readable.
+    /// Stops updating the directory. The cached instances stay readable.
     public func close() async { await cache.close() }
 
     /// The sequence behind ``ServiceDirectory/updates``.
     public struct Updates: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = [ServiceInstance<Metadata>]
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let directory: ServiceDirectory
 
-        /// A new reader.
+        /// Creates an iterator that starts with the current instances.
         public func makeAsyncIterator() -> AsyncIterator {
             AsyncIterator(directory: directory, changes: directory.cache.changes.makeAsyncIterator())
         }
 
-        /// One reader.
+        /// An iterator over the successive lists of instances.
         public struct AsyncIterator: AsyncIteratorProtocol {
             let directory: ServiceDirectory
             var changes: CacheChanges.AsyncIterator
@@ -75,7 +75,7 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
                 self.changes = changes
             }
 
-            /// The next picture; `nil` once the task was cancelled or the directory closed.
+            /// Returns the next list of instances; `nil` once the task is cancelled or the directory is closed.
             public mutating func next() async throws(ZooKeeperError) -> [ServiceInstance<Metadata>]? {
                 while let change = try await changes.next() {
                     switch change {
@@ -83,14 +83,14 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
                         isReady = true
                         return directory.instances
                     case .status: continue
-                    // Before everything has been read there are only parts of the picture.
+                    // Yield nothing during the initial load, when the list is incomplete.
                     case .added, .changed, .removed: if isReady { return directory.instances }
                     }
                 }
                 return nil
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> [ServiceInstance<Metadata>]? {

@@ -1,6 +1,7 @@
-/// One instance of a service, as it makes itself known.
+/// The description that one instance of a service registers.
 ///
-/// Its form in the store is the JSON of Curator's `ServiceDiscovery`, so that Java services see it and are seen:
+/// It is stored in the JSON format of Curator's `ServiceDiscovery`, so that Swift and Java services can find each
+/// other:
 ///
 /// ```json
 /// {"address":"10.0.0.7","enabled":true,"id":"1f0e…","name":"orders","payload":{"zone":"b"},"port":8080,
@@ -12,19 +13,19 @@
 public struct ServiceInstance<Metadata: Codable & Sendable>: Sendable {
     /// The name of the service.
     public var service: String
-    /// The name of the instance, unique within the service; a UUID unless chosen.
+    /// The name of the instance, unique within the service. The default is a random UUID.
     public var id: String
-    /// Where it is reached: a host name or an address.
+    /// The instance's host name or IP address.
     public var address: String
-    /// The port, if there is one without TLS.
+    /// The port for connections without TLS, if there is one.
     public var port: Int?
     /// The port that speaks TLS, if there is one.
     public var tlsPort: Int?
-    /// Further details.
+    /// Application-defined details about the instance.
     public var metadata: Metadata?
-    /// When it was registered: milliseconds since 1970 by its own clock.
+    /// When the instance was registered, in milliseconds since 1970 by the registering process's clock.
     public var registeredMilliseconds: Int64
-    /// Whether pickers may choose it.
+    /// Whether a ``ServicePicker`` may choose this instance.
     public var isEnabled: Bool
 
     /// Describes an instance. Without an `id` it gets a random UUID.
@@ -71,11 +72,11 @@ extension ServiceInstance: Codable, ConfigurationValue {
         tlsPort = try members.decodeIfPresent(Int.self, forKey: .tlsPort)
         metadata = try members.decodeIfPresent(Metadata.self, forKey: .metadata)
         registeredMilliseconds = try members.decodeIfPresent(Int64.self, forKey: .registeredMilliseconds) ?? 0
-        // Curator before 2.12 did not write it.
+        // Curator before 2.12 did not write the `enabled` field.
         isEnabled = try members.decodeIfPresent(Bool.self, forKey: .isEnabled) ?? true
     }
 
-    /// Writes the members that Curator expects, `null` where there is nothing.
+    /// Encodes all fields that Curator expects, writing `null` for absent values.
     public func encode(to encoder: any Encoder) throws {
         var members = encoder.container(keyedBy: CodingKeys.self)
         try members.encode(service, forKey: .service)

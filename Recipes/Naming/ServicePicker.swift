@@ -17,7 +17,7 @@ public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
     private let order: Mutex<PickOrder>
     private let penalty: Duration
 
-    /// A picker with a memory of its own.
+    /// Creates a picker, which tracks uses and failures independently of other pickers.
     ///
     /// - Parameters:
     ///   - directory: the instances to choose from.
@@ -34,10 +34,10 @@ public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
     /// The next instance; `nil` if there is none that is enabled.
     public func pick() -> ServiceInstance<Metadata>? { pick(counting: false) }
 
-    /// Runs the body with the next instance and counts it as used meanwhile.
+    /// Runs the body with the next instance, which counts as in use until the body ends.
     ///
-    /// - Throws: `noNode` if there is none that is enabled; what the body throws, after which the instance is skipped
-    ///   for a while unless the task was cancelled.
+    /// - Throws: `noNode` if no instance is enabled, or the body's error. If the body throws and the task was not
+    ///   cancelled, the instance is skipped for a while.
     public func withInstance<R>(_ body: (ServiceInstance<Metadata>) async throws -> R) async throws -> R {
         guard let instance = pick(counting: true) else {
             throw ZooKeeperError(.noNode, message: "there is no enabled instance of the service")

@@ -3,24 +3,25 @@ public import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// An instance that is registered, or was.
+/// The registration of one service instance.
 ///
-/// It ends once: by ``release()``, when its session is over, when another session takes its id, or when the last
-/// reference to it goes, which releases it in the background.
+/// It ends when you call ``release()``, when its session is over, when another session takes its id, or when its last
+/// reference is dropped, which releases it in the background.
 public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     /// Why a registration has ended.
     public enum Ending: Equatable, Sendable {
-        /// It was released.
+        /// The registration was released or dropped.
         case released
         /// Another session has registered the same id.
         case replaced
-        /// The session is over, or the servers refuse: registering again takes a new session.
+        /// The session is over, in which case registering again needs a new session, or the servers have rejected a
+        /// request.
         case failed(ZooKeeperError)
     }
 
     private struct State {
         var instance: ServiceInstance<Metadata>
-        /// The instance as its node holds it.
+        /// The instance, encoded as the data of its node.
         var data: [UInt8]
         var upkeep: Task<Void, Never>?
         /// The session that the node belongs to.
@@ -53,17 +54,18 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     /// The instance as it was registered or last changed.
     public var instance: ServiceInstance<Metadata> { state.withLock { $0.instance } }
 
-    /// Whether it is registered, as far as this side knows.
+    /// Whether the instance is still registered, as far as this client knows.
     public var isRegistered: Bool { ending.value == nil }
 
-    /// Waits for the end and tells the reason. Throws if the waiting task is cancelled.
+    /// Waits until the registration ends, and returns the reason. Throws if the waiting task is cancelled.
     public func ended() async throws(CancellationError) -> Ending { try await ending.wait() }
 
-    /// Changes what the instance says of itself, such as ``ServiceInstance/isEnabled`` before it is taken out of use.
+    /// Changes the registered description, for example to clear ``ServiceInstance/isEnabled`` before a shutdown.
     ///
-    /// - Parameter change: must leave name and id as they are.
-    /// - Throws: what the metadata's encoding throws; `noNode` if it is registered no more, or is just being registered
-    ///   again, which then says the new; else what a request threw: after `connectionLoss` the outcome is unknown.
+    /// - Parameter change: edits the instance. Changes to the service name and the id are ignored.
+    /// - Throws: the error from encoding the metadata or from a request; after `connectionLoss` the outcome is unknown.
+    ///   `noNode` if the registration has ended, or if its node is being recreated, in which case the new node gets the
+    ///   changed description.
     /// - Cost: two requests.
     public func update(_ change: @Sendable (inout ServiceInstance<Metadata>) -> Void) async throws {
         let (bytes, client) = try state.withLock { state in
@@ -80,10 +82,10 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         try await client.setData(at: path, to: bytes, version: stat.version)
     }
 
-    /// Ends the registration. Returns when the node is gone, or goes on in the background if the connection is lost
-    /// first.
+    /// Ends the registration and waits until the node is deleted. If the connection is lost first, returns and deletes
+    /// the node in the background.
     ///
-    /// - Cost: 3 requests: only a node that is still this session's is removed.
+    /// - Cost: three requests, because the node is deleted only after checking that this session owns it.
     public func release() async {
         guard ending.fire(.released) else { return }
         let (upkeep, client) = state.withLock { ($0.upkeep, $0.client) }
@@ -91,9 +93,9 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         await client.wait(for: client.cleaner.disown(path))
     }
 
-    // MARK: - Keeping it up
+    // MARK: - Maintaining the node
 
-    /// Makes the node, and from then on makes it again whenever somebody removes it.
+    /// Creates the instance's node, and starts a task that recreates the node whenever it is deleted.
     func begin(_ deadline: Deadline) async throws(ZooKeeperError) {
         let data = state.withLock { $0.data }
         let (sessions, path, acl) = (sessions, path, acl)
@@ -105,12 +107,12 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                 return attempt.client
             }
         } catch {
-            // Whatever was made is being removed already.
+            // The failed attempt is already removing any node that it created.
             ending.fire(.failed(error))
             throw error
         }
         state.withLock { $0.client = client }
-        // Without a reference to the registration, which ends when it is dropped.
+        // The task holds the registration weakly, because dropping the registration must end it.
         let upkeep = Task.detached(executorPreference: client.runtime.executor) { [weak self] in
             let error = await Self.keepUp(sessions, from: client, at: path, acl) { client in
                 self?.state.withLock { state in
@@ -118,7 +120,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                     return state.data
                 }
             }
-            // `cancelled` because it has ended: that is known, and the node is being removed.
+            // `cancelled` means that the registration was released, and the release deletes the node.
             guard error?.code != .cancelled, self?.ending.fire(error.map { .failed($0) } ?? .replaced) == true,
                 let error, !error.isSessionOver
             else { return }
@@ -127,10 +129,11 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         state.withLock { $0.upkeep = upkeep }
     }
 
-    /// Keeps the node up on one session after the other.
+    /// Maintains the node across sessions.
     ///
-    /// - Parameter data: what is to be in it now, given the session that is to have it; `nil` ends the upkeep.
-    /// - Returns: why it cannot go on; `nil` if another session has taken the id.
+    /// - Parameter data: is given the session that will own the node, and returns the node's current data, or `nil` to
+    ///   stop.
+    /// - Returns: the error that stopped the maintenance; `nil` if another session has taken the id.
     private static func keepUp(
         _ sessions: any SessionSource, from first: ZooKeeperClient, at path: String, _ acl: [ACL],
         _ data: (ZooKeeperClient) -> [UInt8]?
@@ -141,7 +144,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             do throws(ZooKeeperError) {
                 if !lost.isEmpty {
                     let attempt = Attempt(client, path, acl)
-                    // Whoever has registered the id meanwhile is the later one.
+                    // If another session has registered the id meanwhile, that registration is newer and wins.
                     guard try await !isTaken(attempt, besides: lost), let now = data(client) else { return nil }
                     try await attempt.register(now)
                 }
@@ -155,7 +158,8 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         }
     }
 
-    /// Whether there is a node of another session than those that are lost, whose nodes may not have gone yet.
+    /// Returns whether another session owns the node. This client's lost sessions do not count, since their nodes may
+    /// not have expired yet.
     private static func isTaken(
         _ attempt: Attempt, besides lost: Set<SessionID>
     ) async throws(ZooKeeperError) -> Bool {
@@ -169,11 +173,11 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         }
     }
 
-    /// Makes the node again whenever it has gone, until another session has one there.
+    /// Recreates the node whenever it is deleted, until another session owns it.
     ///
-    /// - Parameter data: what is to be in it now; `nil` ends the upkeep.
+    /// - Parameter data: returns the node's current data, or `nil` to stop.
     private static func keepUp(_ attempt: Attempt, _ data: () -> [UInt8]?) async throws(ZooKeeperError) {
-        // What is in a node that has been made again.
+        // The data with which this loop has just recreated the node.
         var made: [UInt8]?
         while let now = data() {
             do throws(ZooKeeperError) {
@@ -183,12 +187,13 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                     continue
                 }
                 guard found.ephemeralOwner == attempt.client.sessionID else { return }
-                // What was said meanwhile is not in it. If somebody else writes to it first, the watch tells.
+                // Apply an update that arrived while the node was being recreated. If another write comes first, the
+                // watch fires.
                 if let old = made, old != now { _ = try await attempt.replaceNode(found, by: now) }
                 made = nil
                 _ = try await attempt.wait()
             } catch {
-                // Somebody has removed this client's watches: it looks again.
+                // If only this client's watches were removed, loop again to read and set new ones.
                 if error.code != .noWatcher { try await attempt.recover(from: error) }
             }
         }

@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
 
-/// Services by name: instances register, clients find them.
+/// Service discovery: instances register under a service name, and clients look them up.
 ///
 /// ```swift
 /// let services = Services<[String: String]>(client, at: "/services")
@@ -15,13 +15,13 @@ import ConclaveSystem
 /// try await picker.withInstance { instance in try await call(instance.address, instance.port) }
 /// ```
 ///
-/// - **Guarantee**: a registration is seen as long as its session lives and it is not given up; of two that use the
-///   same id the later one is seen and the earlier one ends. What ``directory(of:limits:)`` shows is a picture of the
-///   past.
-/// - **Layout**: `<path>/<service>/<id>`, ephemeral, the JSON of Curator's `ServiceDiscovery`; containers above.
-/// - **Lost connections**: calls wait until the connection is back; a node that somebody removes is made again.
-/// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers anew; with a
-///   `ZooKeeperClient`, which has no other, ``ServiceRegistration/ended()`` tells.
+/// - **Guarantee**: a registration is visible until it is released or its session ends. If two registrations use the
+///   same id, the later one replaces the earlier one. A ``directory(of:limits:)`` may lag behind the servers.
+/// - **Layout**: an ephemeral node `<path>/<service>/<id>` holds the JSON of Curator's `ServiceDiscovery`. Its parents
+///   are containers.
+/// - **Lost connections**: calls wait until the connection is back. A node that another client deletes is recreated.
+/// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers again. A
+///   `ZooKeeperClient` has only one session, so ``ServiceRegistration/ended()`` reports the loss.
 /// - **Cancellation** while registering leaves nothing behind.
 /// - **Cost**: see `docs/ServiceDiscovery.md`.
 /// - **Source**: Curator's `ServiceDiscovery`.
@@ -30,12 +30,12 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     let path: String
     private let acl: [ACL]
 
-    /// Services below a path, which is created when the first instance registers.
+    /// Creates a handle for the services below a path. The first registration creates the path.
     ///
     /// - Parameters:
-    ///   - client: the session that registers and looks.
-    ///   - path: Curator's base path.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - client: the session that registers and looks up instances.
+    ///   - path: the parent of the services, which Curator calls the base path.
+    ///   - acl: the access control list of new nodes.
     public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) {
         sessions = client
         self.path = path
@@ -49,8 +49,9 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     /// - Parameters:
     ///   - instance: its ``ServiceInstance/registeredMilliseconds`` becomes the present time if it is 0.
     ///   - timeout: how long to try at most; `nil` tries until it is done.
-    /// - Throws: `badArguments` if name or id cannot be part of a path, what the metadata's encoding throws,
-    ///   `deadlineExceeded`, `cancelled`, `sessionExpired` or what a request threw; then nothing stays behind.
+    /// - Throws: `badArguments` if the service name or id is not a valid node name; `deadlineExceeded`, `cancelled`,
+    ///   `sessionExpired`, or the error from encoding the metadata or from a request. A failed call leaves no node
+    ///   behind.
     public func register(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil
     ) async throws -> ServiceRegistration<Metadata> {
@@ -67,9 +68,10 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         return registration
     }
 
-    /// Registers an instance, runs the body, ends the registration.
+    /// Registers an instance, runs the body, and ends the registration.
     ///
-    /// The body is not cancelled when the registration ends early: being found is no exclusive right.
+    /// The body is not cancelled if the registration ends early, because a registration, unlike a lock, grants no
+    /// exclusive right.
     public func withRegistration<R>(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil,
         _ body: (ServiceRegistration<Metadata>) async throws -> R
@@ -104,7 +106,7 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
             return try await client.dataOfMany(names.map { NodePath.text(of: $0, below: parent) })
         }
         return nodes.compactMap { node in
-            // What is no instance of this kind is somebody else's business.
+            // Skip nodes that cannot be decoded as an instance with this metadata type.
             node.flatMap { try? ServiceInstance<Metadata>(configurationBytes: $0.bytes) }
         }
     }

@@ -1,13 +1,14 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A worker's number, held or given back: what ``WorkerSlots`` gives.
+/// The hold on one worker number from ``WorkerSlots``.
 ///
-/// It ends once: by ``release()``, by loss, or when the last reference to it goes, which releases it in the background.
+/// The hold ends when you call ``release()``, when it is lost, or when its last reference is dropped, which releases it
+/// in the background.
 public final class WorkerSlot: Sendable {
     package let hold: Hold
 
-    /// The number, from 0.
+    /// The worker number, counted from 0.
     public let number: Int
 
     init(number: Int, _ hold: Hold) {
@@ -17,27 +18,27 @@ public final class WorkerSlot: Sendable {
 
     deinit { hold.abandon() }
 
-    /// Greater than that of every earlier holder of any number here: tells apart ids of different holders.
+    /// A fencing token greater than the token of every earlier holder of any number at this path. Use it to distinguish
+    /// the ids that different holders generate.
     public var token: FencingToken { hold.token }
 
     /// The path of the node that stands for the number.
     public var path: String { hold.path }
 
-    /// Until this moment nobody else can hold the number. Each answer that confirms the session moves it forward.
+    /// The time until which no other worker can hold the number. Each reply that confirms the session extends it.
     public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
 
     /// Whether the number is held, as far as this client can know.
     public var isHeld: Bool { hold.isHeld }
 
-    /// Why it was lost; `nil` while it is held and after a release.
+    /// Why the hold was lost; `nil` while the number is held and after a release.
     public var loss: HoldLoss? { hold.loss }
 
-    /// Waits for the end: returns the reason of a loss, or `nil` after a release. Throws if the waiting task is
+    /// Waits until the hold ends, and returns why it was lost, or `nil` after a release. Throws if the waiting task is
     /// cancelled.
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
-    /// Sends operations that take effect only if the number is still held when they do; see
-    /// ``LockGrant/guarded(_:)``.
+    /// Performs a transaction that takes effect only if the number is still held; see ``LockGrant/guarded(_:)``.
     @discardableResult
     public func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
         try await hold.guarded(operations)

@@ -11,29 +11,31 @@ import RecipeLayouts
 /// }
 /// ```
 ///
-/// - **Guarantee**: a number is held by one worker at a time, like a lock (S1–S9): the body is cancelled when the hold
-///   ends early, and tokens grow from holder to holder.
-/// - **Layout**: `<path>/slots/<number>_<uuid>`, ephemeral, the identity as data; taken in one transaction that writes
-///   `slots` under the version of the listing. Who waits queues in `<path>/queue` as in a ``DistributedLock``.
-/// - **Order**: who waits gets a number in turn; a newcomer that finds one free may take it first.
-/// - **No herd**: a number that becomes free wakes one waiter.
-/// - **Cancellation and deadline** end the wait; nothing stays behind (S7).
-/// - **Session loss**: waiters throw, holders are told `lost`, the number is free for others. Ids that were made with
-///   it must not repeat: wait out the clock or use ``WorkerSlot/token``.
+/// - **Guarantee**: like a lock, a number is held by one worker at a time (S1–S9 in `docs/Safety.md`). The body is
+///   cancelled when the hold ends early, and tokens grow from holder to holder.
+/// - **Layout**: an ephemeral node `<path>/slots/<number>_<uuid>` holds the worker's identity. The transaction that
+///   creates it also writes `slots`, conditional on the version that the worker listed. Waiters queue in
+///   `<path>/queue`, as for a ``DistributedLock``.
+/// - **Order**: waiters get numbers in order of arrival, but a newcomer that finds a free number may take it first.
+/// - **No herd effect**: a number that becomes free wakes one waiter.
+/// - **Cancellation and deadline** end the wait and leave no node behind (S7).
+/// - **Session loss**: waiters throw, holders lose their hold, and the number becomes free. To keep ids generated with
+///   that number from repeating, wait until the clock has passed the previous holder's timestamps, or use
+///   ``WorkerSlot/token``.
 /// - **Cost**: see `docs/WorkerIDs.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {
     /// A worker that holds a number.
     public struct Holder: Hashable, Sendable {
-        /// The number.
+        /// The worker number.
         public let number: Int
-        /// What it says of itself.
+        /// The identity that the worker gave, such as a host name.
         public let identity: String
-        /// Its session.
+        /// The worker's session.
         public let session: SessionID
-        /// Since when, in milliseconds since 1970 by the leader's clock.
+        /// When the worker took the number, in milliseconds since 1970 by the leader's clock.
         public let sinceMilliseconds: Int64
-        /// The number that grows from holder to holder.
+        /// The holder's fencing token, which grows from holder to holder.
         public let token: FencingToken
     }
 
@@ -44,14 +46,15 @@ public struct WorkerSlots: Sendable {
     private let acl: [ACL]
     private let queue: DistributedLock
 
-    /// Numbers from 0 to `count` − 1 at a path, which is created when it is first needed.
+    /// Creates a handle for the numbers 0 to `count` − 1 at a path. The nodes are created on first use.
     ///
     /// - Parameters:
-    ///   - client: the session that holds.
-    ///   - path: for nothing else.
-    ///   - count: how many numbers there are, at least 1; clients may differ, each takes only numbers below its own.
-    ///   - identity: what others see in ``holders()``, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - client: the session that holds the number.
+    ///   - path: the recipe's node, which must not be used for anything else.
+    ///   - count: how many numbers there are, at least 1. Clients may give different counts, and each takes only
+    ///     numbers below its own count.
+    ///   - identity: the name that ``holders()`` shows for this worker, such as a host name.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, count: Int, identity: String = "", acl: [ACL] = .clientDefault
     ) {
@@ -79,20 +82,21 @@ public struct WorkerSlots: Sendable {
     /// Waits for a number.
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired`, or what a request threw.
+    /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired`, or the error of a failed request.
     public func acquire(timeout: Duration? = nil) async throws(ZooKeeperError) -> WorkerSlot {
         let isTry = timeout.map { $0 <= .zero } ?? false
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        // Whoever goes on to wait looks first, and waits for a connection too.
+        // Try for a free number before joining the queue. A blocking call waits here for a connection, but not for a
+        // number.
         if let slot = try await take(by: deadline, isTry ? .once : .wait, waits: false) { return slot }
         if isTry { throw ZooKeeperError(.deadlineExceeded, path: path) }
-        // One waiter at a time watches the numbers, so that one that becomes free wakes nobody else.
+        // Only the first waiter in the queue watches the numbers, so that a freed number wakes one client.
         let turn = try await queue.acquire(deadline)
         do {
             guard let slot = try await take(by: deadline, .wait, waits: true) else {
                 preconditionFailure("an attempt that waits ended without a number and without an error")
             }
-            // In the background: the number counts from now on, and its holder is to know.
+            // Leave the queue in the background. The number is already held, so the caller should get it without delay.
             turn.hold.abandon()
             return slot
         } catch {
@@ -101,12 +105,12 @@ public struct WorkerSlots: Sendable {
         }
     }
 
-    /// Takes a number if one is free and leaves nothing behind if none is: then it returns `nil`.
+    /// Takes a number if one is free. Otherwise returns `nil` and leaves no node behind.
     public func tryAcquire() async throws(ZooKeeperError) -> WorkerSlot? {
         try await take(by: .never, .once, waits: false)
     }
 
-    /// Who holds which number, in the order of the numbers.
+    /// Returns the current holders, sorted by number.
     ///
     /// - Cost: one request, and one for each hundred holders.
     public func holders() async throws(ZooKeeperError) -> [Holder] {
@@ -126,7 +130,7 @@ public struct WorkerSlots: Sendable {
 
     // MARK: - Names
 
-    /// The number that a node stands for; `nil` if it stands for none.
+    /// Parses the worker number from a node's name; returns `nil` if the name has another format.
     package static func number(of name: String) -> Int? {
         guard let mark = name.utf8.firstIndex(of: UInt8(ascii: "_")) else { return nil }
         let digits = name[..<mark]
@@ -134,7 +138,7 @@ public struct WorkerSlots: Sendable {
         return number
     }
 
-    /// The lowest number that none of the nodes stands for.
+    /// Returns the lowest number below `count` that none of the named nodes holds.
     static func lowestFree(among names: [String], count: Int) -> Int? {
         let taken = Set(names.compactMap(number))
         return (0..<count).first { !taken.contains($0) }
@@ -157,7 +161,7 @@ public struct WorkerSlots: Sendable {
         ) { attempt throws(ZooKeeperError) -> WorkerSlot? in
             let id = AttemptID(drawnBy: attempt.client)
             guard let (number, czxid) = try await take(id, waits: waits, attempt) else { return nil }
-            // Shared with the holders of the other numbers: they exclude nobody but who wants the same one.
+            // The hold is shared, because workers hold other numbers under the same parent at the same time.
             let hold = Hold(
                 client: attempt.client, parent: slotsPath, path: node(number, id),
                 token: FencingToken(czxid), isShared: true, removal: .byName,
@@ -167,17 +171,17 @@ public struct WorkerSlots: Sendable {
         }
     }
 
-    /// Takes the lowest free number; `nil` if none is free and it is not to wait for one.
+    /// Takes the lowest free number. Returns `nil` if none is free and `waits` is false.
     ///
-    /// The node is made in a transaction that also writes the parent, on the condition that the parent has the version of
-    /// the listing: two attempts that saw the same number free cannot both succeed. Names bear the id of the attempt, so a
-    /// node is found again after a lost answer and is never taken for somebody else's.
+    /// The transaction that creates the node also writes the parent, conditional on the version in the listing, so two
+    /// attempts that saw the same number free cannot both succeed. The node's name includes the attempt id, so after a
+    /// lost reply the attempt finds its own node and cannot confuse it with another worker's.
     ///
-    /// - Returns: the number, and the transaction that made its node.
+    /// - Returns: the number, and the zxid that created its node.
     private func take(
         _ id: AttemptID, waits: Bool, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> (number: Int, czxid: Zxid)? {
-        // The number that has been asked for, until it is certain that it was not given.
+        // The number whose node this attempt may have created. It is reset once the create has certainly failed.
         var asked: Int?
         do throws(ZooKeeperError) {
             while true {
@@ -200,7 +204,7 @@ public struct WorkerSlots: Sendable {
                     }
                     if try await attempt.isWindowOpen() { return (number, czxid) }
                 } catch {
-                    // Somebody has removed this client's watches: it looks again.
+                    // If only this client's watches were removed, loop again to read and set new ones.
                     if error.code != .noWatcher { try await attempt.recover(from: error) }
                 }
             }
@@ -220,13 +224,14 @@ public struct WorkerSlots: Sendable {
                     ? try await attempt.watchChildren(of: slotsPath) : try await attempt.client.children(of: slotsPath)
                 return Self.lowestFree(among: children.names, count: count).map { ($0, children.stat.version) }
             } catch let error where error.code == .noNode {
-                // Persistent: its version must not start anew.
+                // The parent is persistent, because its version must never restart.
                 try await attempt.makeParents(slotsPath, .persistent)
             }
         }
     }
 
-    /// Makes the node of a number that was free under this version of the parent; `nil` if somebody else was faster.
+    /// Creates a number's node if the parent still has this version, and returns its zxid; `nil` if the parent has
+    /// changed.
     private func make(_ node: String, parentVersion: Int32, _ attempt: Attempt) async throws(ZooKeeperError) -> Zxid? {
         do throws(ZooKeeperError) {
             let results = try await attempt.client.transaction([
@@ -236,7 +241,7 @@ public struct WorkerSlots: Sendable {
             guard case .dataSet(let stat)? = results.first else {
                 throw ZooKeeperError(.protocolViolation, path: node, message: "the transaction's answer is incomplete")
             }
-            // The transaction has one zxid, and so the node was made at the one at which the parent was written.
+            // A transaction has one zxid, so the parent's `mzxid` is also the new node's `czxid`.
             return stat.mzxid
         } catch let error where error.code == .badVersion || error.code == .noNode {
             return nil

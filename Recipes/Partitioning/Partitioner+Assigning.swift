@@ -2,15 +2,16 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// What the elected member does: it keeps the assignment right for those who are members.
+/// The work of the elected member, which keeps the assignment in step with the group's members.
 ///
-/// A member that has gone is replaced at once; newcomers are let come in together first. Writes stand under a check of the
-/// node by which it was elected and of the version that was read, so that one who was overtaken writes nothing.
+/// The shares of a departed member move at once. After a join the assigner waits briefly, so that several newcomers
+/// cause only one reassignment. Every write checks the assigner's election node and the assignment's version, so a
+/// deposed assigner cannot write.
 extension Partitioner {
-    /// Newcomers that keep coming are waited for so often at most.
+    /// The maximum number of times that a reassignment is postponed while more members keep joining.
     private static let settlingLimit = 3
 
-    /// Stands for election, and assigns while it is elected.
+    /// Joins the election of the assigner, and maintains the assignment whenever this member is elected.
     func assign() async throws {
         let election = MasterElection(sessions, at: path + PartitionerChild.assigner.suffix, identity: member, acl: acl)
         try await election.run { term in
@@ -21,14 +22,14 @@ extension Partitioner {
         }
     }
 
-    /// Returns when the node by which this member was elected is not there any more.
+    /// Maintains the assignment, and returns when a write finds that this member's election node, `term`, is gone.
     private func assign(under term: String, _ attempt: Attempt) async throws(ZooKeeperError) {
         while true {
             do throws(ZooKeeperError) {
                 try await keepRight(under: term, attempt)
             } catch {
                 if error.path == term, error.code == .noNode { return }
-                // Somebody else has written the assignment, or has removed a watch: all is read anew.
+                // If another client has changed the assignment or a watch was removed, read everything again.
                 let isOvertaken =
                     error.path == assignmentPath && [.badVersion, .noNode, .nodeExists].contains(error.code)
                 if !isOvertaken, error.code != .noWatcher { try await attempt.recover(from: error) }
@@ -36,7 +37,7 @@ extension Partitioner {
         }
     }
 
-    /// Writes an assignment whenever the one that is there is wrong, until that fails.
+    /// Rewrites the assignment whenever it does not match the current members. Ends only by throwing.
     private func keepRight(under term: String, _ attempt: Attempt) async throws(ZooKeeperError) -> Never {
         var current = try await load(attempt)
         var settled = 0
@@ -64,16 +65,16 @@ extension Partitioner {
         }
     }
 
-    /// The assignment that is there, if there is one.
+    /// Reads the stored assignment and its version; returns `nil` if there is none.
     private func load(_ attempt: Attempt) async throws(ZooKeeperError) -> (assignment: ShareAssignment, version: Int32)?
     {
         guard let node = try await attempt.client.dataIfPresent(at: assignmentPath) else { return nil }
-        // What is no assignment is replaced by one.
+        // Data that cannot be decoded counts as an empty assignment, and is then overwritten.
         let assignment = try? ShareAssignment(configurationBytes: node.bytes)
         return (assignment ?? ShareAssignment(generation: 0, owners: [:]), node.stat.version)
     }
 
-    /// The names of the members; a watch tells of the next change.
+    /// Returns the names of the members, and sets a watch for the next change.
     private func members(_ attempt: Attempt) async throws(ZooKeeperError) -> [String] {
         while true {
             do {

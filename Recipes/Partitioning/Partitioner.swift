@@ -12,15 +12,16 @@ import RecipeLayouts
 /// }
 /// ```
 ///
-/// Each share is a lock. An elected member writes into one node who should have which share. Every member reads it,
-/// releases the shares of others and waits for its own. A wrong or old assignment can make a share wait, but never run
-/// twice, because the lock prevents that.
+/// Each share is a lock. An elected member writes the assignment of shares to members into one node. Every member reads
+/// that node, releases the shares assigned to others, and acquires its own. A wrong or stale assignment can delay a
+/// share, but the lock keeps the share from running on two members.
 ///
-/// - **Guarantee**: S1 to S5 for each share, with *share* for *lock*: one member runs it at a time within the hold
-///   window, tokens grow. Members differ by at most one share; only the fewest possible shares move. The shares of a
-///   member that dies are with others once its session is over; a share that moves is let go before it is taken.
-/// - **Layout**: members `path/members/<member>`, election `path/assigner`, assignment `path/assignment` (JSON),
-///   shares `path/shares/<share>/…-lock-<n>`: that of ``DistributedLock``.
+/// - **Guarantee**: each share has the lock guarantees S1 to S5 of `docs/Safety.md`: one member runs it at a time
+///   within the hold window, and its tokens grow. The members' share counts differ by at most one, and as few shares as
+///   possible move. A dead member's shares move once its session has expired. A share is released before its next owner
+///   takes it.
+/// - **Layout**: members are in `path/members/<member>`, the election in `path/assigner`, and the assignment in
+///   `path/assignment` as JSON. `path/shares/<share>` is a ``DistributedLock``.
 /// - **Cancellation**: every share's body is cancelled and waited for, its lock released, then the group is left.
 /// - **Session loss**: every body is cancelled, ``run(_:)`` throws `holdLost`; with an `EnsembleClient` it takes part
 ///   again with the next session.
@@ -39,14 +40,14 @@ public struct Partitioner: Sendable {
     var membersPath: String { path + PartitionerChild.members.suffix }
     var assignmentPath: String { path + PartitionerChild.assignment.suffix }
 
-    /// Takes part in the division of work at a path.
+    /// Creates one member of the partitioner at a path. The member joins when you call ``run(_:)``.
     ///
     /// - Parameters:
     ///   - client: the connection to the servers.
-    ///   - path: the node below which the members meet; the same for all members.
-    ///   - member: the name of this member, unique among them: a node's name.
-    ///   - shares: the names of all shares, each a node's name; the same for all members. If they disagree, the
-    ///     leader's list is used. Together with the members' names they must fit into one node.
+    ///   - path: the partitioner's node, which is the same for all members.
+    ///   - member: this member's unique name, which must be a valid node name.
+    ///   - shares: the names of all shares, which must be valid node names. If members give different lists, the
+    ///     elected member's list is used. The names of shares and members must together fit into one node.
     ///   - settle: how long to wait for more new members before shares move to them. Shares of members that have left
     ///     move at once.
     ///   - acl: the access control list of the nodes that are created.
@@ -66,36 +67,37 @@ public struct Partitioner: Sendable {
 
     /// A share of the work, for as long as this member has it.
     public struct Share: Sendable {
-        /// Its name.
+        /// The share's name.
         public let name: String
-        /// The lock that stands for it: its hold window, its loss and its guarded writes.
+        /// The grant of the share's lock, which provides the hold window, notice of a loss, and guarded writes.
         public let grant: LockGrant
 
-        /// A token that is higher than that of every earlier owner of this share.
+        /// A fencing token greater than the token of every earlier owner of this share.
         /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
         public var token: FencingToken { grant.token }
     }
 
     // MARK: - Taking part
 
-    /// Takes part until the task is cancelled.
+    /// Joins the group and works on this member's shares until the task is cancelled.
     ///
-    /// The body runs once for each share whenever this member gets it, in a child task that is cancelled when the share
-    /// goes to another member or is lost; only when it has ended does the share go on. If a body returns by itself,
-    /// this member keeps the share, and nothing runs for it.
+    /// The body runs each time this member gets a share, in a child task that is cancelled when the share is reassigned
+    /// or lost. The share is released only after the body has ended. If a body returns by itself, this member keeps the
+    /// share, and nothing runs for it.
     ///
-    /// - Throws: what a body throws, after all others have been cancelled; `holdLost` when the session is over;
-    ///   `cancelled`. Errors of a body whose share is being taken away do not count.
+    /// - Throws: a body's error, after all other bodies have been cancelled; `holdLost` when the session is over;
+    ///   `cancelled`. Errors from a body whose share is being taken away are ignored.
     public func run(_ body: @escaping @Sendable (Share) async throws -> Void) async throws {
         for share in shares { try NodeName(share).check(as: "a share", at: path) }
-        // The assignment is JSON, whose readers may take names that look alike for one.
+        // Share names are JSON keys in the assignment, and a decoder may merge keys that differ only in Unicode
+        // normalisation.
         guard !hasLookalikes else {
             throw ZooKeeperError(
                 .badArguments, path: path, message: "the names of two shares differ only in their Unicode normalisation"
             )
         }
         while true {
-            // One session for members, election and shares: they are lost together.
+            // Bind a copy to one session, so that the membership, the election and the shares are all lost together.
             var part = self
             let client = sessions.session
             part.sessions = client
@@ -107,12 +109,12 @@ public struct Partitioner: Sendable {
         }
     }
 
-    /// The same, with a graceful end: when `end` has returned no body begins, and those that run come to their end. Then the call
-    /// gives its shares up and returns. It also returns when the task is cancelled.
+    /// Works on this member's shares until `end` returns. After that no new body starts, and once the running bodies
+    /// have ended, the call releases its shares and returns. It also returns when the task is cancelled.
     ///
     /// - Parameters:
-    ///   - end: is waited for; what it throws only means that it has ended.
-    ///   - body: as in ``run(_:)``. One that has no end of its own must look for the shutdown too.
+    ///   - end: triggers the graceful shutdown by returning or throwing. Its error is ignored.
+    ///   - body: as in ``run(_:)``. A body that runs indefinitely must watch for the shutdown itself.
     public func run(
         until end: @escaping @Sendable () async throws -> Void, _ body: @escaping @Sendable (Share) async throws -> Void
     ) async throws {
@@ -133,7 +135,7 @@ public struct Partitioner: Sendable {
         }
     }
 
-    /// Runs what the newest assignment gives to this member, and stops what it gives to others.
+    /// Follows the assignment, starting the shares that this member gains and stopping those that it loses.
     private func follow(_ body: @escaping @Sendable (Share) async throws -> Void) async throws {
         let failure = OneShot<any Error>()
         let result = await Scope.run {
@@ -162,7 +164,7 @@ public struct Partitioner: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Has one share, again after each loss, until it is told to stop.
+    /// Acquires one share's lock and runs the body, again after each loss of the lock, until `stop` fires.
     private func keep(
         _ share: String, until stop: OneShot<Void>, failure: OneShot<any Error>,
         _ body: @escaping @Sendable (Share) async throws -> Void
@@ -175,7 +177,8 @@ public struct Partitioner: Sendable {
                 do {
                     try await grant.hold.scope {
                         try await body(Share(name: share, grant: grant))
-                        // Nobody else gets it for that the work on it is done.
+                        // Keep the lock after the body has returned, because finishing the work does not free the share
+                        // for other members.
                         try await OneShot<Void>().wait()
                     }
                 } catch {
@@ -190,14 +193,14 @@ public struct Partitioner: Sendable {
         if case .failure(let error) = result, stop.value == nil, !Task.isCancelled { failure.fire(error) }
     }
 
-    // MARK: - Looking on
+    // MARK: - Inspecting
 
-    /// Who should have which share; `nil` before the first assignment. Cost: one request.
+    /// Returns the current assignment of shares to members; `nil` before the first one is written. Costs one request.
     public func assignment() async throws -> ShareAssignment? {
         try await SharedConfiguration<ShareAssignment>(sessions, at: assignmentPath).current()?.value
     }
 
-    /// Who has a share now, and who waits for it: the first has it.
+    /// Returns the member that holds a share, followed by the members that wait for it.
     public func holders(of share: String) async throws(ZooKeeperError) -> [Contender] {
         try NodeName(share).check(as: "a share", at: path)
         return try await Contenders(sessions, at: path + PartitionerChild.shares.suffix + "/" + share).list()

@@ -1,21 +1,24 @@
 import ConclaveCore
 
-/// Who should have which share: pure, the same answer everywhere for the same question.
+/// Computes the assignment of shares to members. The result depends only on the arguments.
 ///
-/// Balanced: no two members differ by more than one share. Sticky: as few shares as possible move, which means that a
-/// member gives up only what is above its quota, the larger quotas go to those who have most, and only what has no
-/// owner is handed out.
+/// The assignment is balanced: the members' share counts differ by at most one. It is also sticky, so that as few
+/// shares as possible move: a member gives up only the shares above its quota, the larger quotas go to the members that
+/// hold the most, and only shares without an owner are handed out.
 package enum SharePlan {
+    /// Returns the owner of each share.
+    ///
     /// - Parameters:
-    ///   - shares: the names, without duplicates.
-    ///   - members: the names, without duplicates; without any the plan is empty.
-    ///   - previous: who had what; shares and members that are not there any more are ignored.
+    ///   - shares: the share names, without duplicates.
+    ///   - members: the member names, without duplicates. Without members the result is empty.
+    ///   - previous: the previous owner of each share. Shares and members that no longer exist are ignored.
     /// - Cost: O(n log n) in shares and members.
     package static func assign(
         _ shares: [String], to members: [String], keeping previous: [String: String]
     ) -> [String: String] {
         guard !members.isEmpty else { return [:] }
-        // Members are nodes of others' making: two of them may differ in their bytes only.
+        // Compare member names bytewise. Other clients choose them, and two different names may be equal as Swift
+        // strings.
         let members = members.inByteOrder()
         var kept: [NodeName: [String]] = Dictionary(uniqueKeysWithValues: members.map { (NodeName($0), []) })
         var free: [String] = []
@@ -27,7 +30,7 @@ package enum SharePlan {
             }
         }
         let counts = members.map { kept[NodeName($0)]?.count ?? 0 }
-        // Whoever has most keeps most; among equals the order of the names decides.
+        // The members with the most shares get the larger quotas, and names break ties.
         let order = members.indices.sorted { (counts[$1], $0) < (counts[$0], $1) }
         let base = shares.count / members.count
         let larger = shares.count % members.count
@@ -48,13 +51,14 @@ package enum SharePlan {
         return plan
     }
 
-    /// What has to take the place of an assignment; `nil` if that is right for these members.
+    /// Returns the assignment that should replace `current`; `nil` if `current` already fits the members.
     ///
-    /// - Returns: also whether it is urgent, because a member that has gone still has shares.
+    /// The replacement is urgent if a departed member still owns shares.
     static func correction(
         of current: ShareAssignment?, _ shares: [String], to members: [String]
     ) -> (new: ShareAssignment, isUrgent: Bool)? {
-        // Without members nobody could have anything, and whoever comes first finds what was before.
+        // Without members there is nothing to assign. Keep the old assignment as the starting point for the next
+        // member.
         guard !members.isEmpty else { return nil }
         let owners = current?.owners ?? [:]
         let plan = assign(shares, to: members, keeping: owners)
@@ -66,14 +70,14 @@ package enum SharePlan {
     }
 }
 
-/// Who should have which share, as the elected member wrote it last.
+/// The assignment of shares to members, as the elected member last wrote it.
 public struct ShareAssignment: Codable, Hashable, Sendable, ConfigurationValue {
-    /// Grows by one with each assignment.
+    /// A number that grows by one with each new assignment.
     public var generation: Int64
-    /// The member of each share.
+    /// The name of the owning member, by share name.
     public var owners: [String: String]
 
-    /// An assignment.
+    /// Creates an assignment.
     public init(generation: Int64, owners: [String: String]) {
         self.generation = generation
         self.owners = owners

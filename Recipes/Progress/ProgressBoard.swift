@@ -15,14 +15,15 @@ public import ConclaveCore
 /// for try await summary in board.summaries { show(summary.done, of: summary.total, rate: summary.rate) }
 /// ```
 ///
-/// - **Guarantee**: the newest report of a worker arrives at every dashboard that stays; reports in between may be left
-///   out. A worker whose session ends before it said that it finished is shown as lost.
-/// - **Layout**: `path/<worker>`, ephemeral, the report as JSON: `{"done":5,"state":"running","text":"","total":9}`.
-///   Finished and failed workers leave a persistent node of the same name in the same transaction. `path/.removed-workers`
-///   is a report with the sums of those that were removed since.
+/// - **Guarantee**: every running dashboard receives a worker's newest report, but may miss intermediate reports. A
+///   worker whose session ends before it reports that it has finished is shown as lost.
+/// - **Layout**: an ephemeral node `path/<worker>` holds the report as JSON:
+///   `{"done":5,"state":"running","text":"","total":9}`. A worker that finishes or fails atomically replaces it with a
+///   persistent node of the same name. `path/.removed-workers` holds the totals of the workers whose nodes have been
+///   pruned.
 /// - **Cancellation**: a cancelled worker is shown as failed.
-/// - **Session loss**: the work goes on, its reports do not; dashboards show it as lost. Dashboards throw. With an `EnsembleClient`
-///   reports, the last one included, and dashboards go on with the next session.
+/// - **Session loss**: a worker keeps running but cannot report, and is shown as lost. A dashboard throws. With an
+///   `EnsembleClient`, dashboards and reports, including the final report, continue on the next session.
 /// - **Cost**: see `docs/ProgressBoards.md`.
 /// - **Source**: a ``Group`` whose payloads are reports.
 public struct ProgressBoard: Sendable {
@@ -30,14 +31,14 @@ public struct ProgressBoard: Sendable {
     let interval: Duration
     let records: ProgressRecords
 
-    /// A board at a path, which is created when the first worker reports.
+    /// Creates a handle for the board at a path. The first worker creates the board's node.
     ///
     /// - Parameters:
     ///   - client: the connection to the servers.
     ///   - path: the node that has a child for each worker.
-    ///   - interval: how often a worker writes at most.
-    ///   - finishedLimit: how many finished and failed workers stay, at least 1: a worker that ends removes the oldest
-    ///     beyond it. Their units stay in the sums.
+    ///   - interval: the minimum time between two writes of a worker.
+    ///   - finishedLimit: how many finished and failed workers stay on the board, at least 1. A worker that ends
+    ///     removes the oldest ones beyond this limit, whose units still count in the totals.
     ///   - acl: the access control list of the nodes that are created.
     public init(
         _ client: any SessionSource, at path: String, interval: Duration = .milliseconds(500),
@@ -53,11 +54,11 @@ public struct ProgressBoard: Sendable {
     /// Runs the body as a worker: it is shown as running, then as finished, or as failed if the body throws.
     ///
     /// - Parameters:
-    ///   - name: the name of the worker's node. A finished worker of that name is replaced; one that runs elsewhere is
-    ///     waited for.
-    ///   - total: how many units there are in all; `nil` if nobody knows.
-    ///   - text: what others see beside the numbers at the beginning.
-    ///   - timeout: how long to wait for it; `nil` waits without a limit, zero does not wait.
+    ///   - name: the name of the worker's node. The call replaces a finished worker of that name, and waits for a
+    ///     running one.
+    ///   - total: the total number of units; `nil` if it is unknown.
+    ///   - text: the initial status text, shown beside the numbers.
+    ///   - timeout: how long to wait for the name to become free. `nil` waits indefinitely, and zero does not wait.
     ///   - body: does the work, and reports it through the worker that it is given.
     public func withWorker<R>(
         _ name: String, total: Int64? = nil, text: String = "", timeout: Duration? = nil,
@@ -77,7 +78,8 @@ public struct ProgressBoard: Sendable {
         }
     }
 
-    /// Appears as a worker; it runs until ``ProgressWorker/end(_:text:)`` is called, and is lost if it is dropped.
+    /// Adds a worker to the board. It is shown as running until ``ProgressWorker/end(_:text:)`` is called, and as lost
+    /// if it is dropped before that.
     public func start(
         _ name: String, total: Int64? = nil, text: String = "", timeout: Duration? = nil
     ) async throws -> ProgressWorker {
@@ -91,8 +93,8 @@ public struct ProgressBoard: Sendable {
         return ProgressWorker(board: self, membership: membership, report: report)
     }
 
-    /// Removes the oldest of the finished and failed workers. Their units leave the sums, and so do those of the workers
-    /// that `keepingFinished` has removed before.
+    /// Removes the oldest of the finished and failed workers. Their units leave the sums, and so do those of the
+    /// workers that `keepingFinished` has removed before.
     ///
     /// - Returns: how many were removed.
     @discardableResult
@@ -102,9 +104,10 @@ public struct ProgressBoard: Sendable {
         }
     }
 
-    // MARK: - Looking on
+    // MARK: - Inspecting
 
-    /// All workers as they are now. Rates and lost workers are known only to those who follow ``summaries``.
+    /// Returns the current state of all workers. Rates and lost workers need a history, so only ``summaries`` reports
+    /// them.
     ///
     /// - Cost: one request for the names and one for each hundred workers.
     public func summary() async throws(ZooKeeperError) -> ProgressSummary {
@@ -112,26 +115,27 @@ public struct ProgressBoard: Sendable {
         return ledger.take(GroupChange(from: [], to: try await group.members()))
     }
 
-    /// All workers at first, then again whenever one has reported, come or gone.
+    /// A sequence that yields a summary of all workers, and another whenever a worker reports, joins or leaves.
     ///
-    /// The latest wins. Ends with `nil` when the iterating task is cancelled and throws when the session is over.
+    /// A slow reader gets only the latest summary. The sequence ends when the iterating task is cancelled, and throws
+    /// when the session is over.
     public var summaries: Summaries { Summaries(group: group) }
 
     /// The sequence behind ``ProgressBoard/summaries``.
     public struct Summaries: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The type of the elements that the sequence yields.
         public typealias Element = ProgressSummary
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
 
         let group: Group
 
-        /// Starts to follow.
+        /// Creates an iterator that starts with the current summary.
         public func makeAsyncIterator() -> AsyncIterator {
             AsyncIterator(changes: group.changes.makeAsyncIterator())
         }
 
-        /// One dashboard.
+        /// An iterator over the summaries of a board.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private var changes: Group.Changes.AsyncIterator
             private var ledger = ProgressLedger()
@@ -144,7 +148,7 @@ public struct ProgressBoard: Sendable {
                 return ledger.take(change)
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> ProgressSummary? {

@@ -1,7 +1,7 @@
 import ConclaveCore
 
-/// Keeps the books of a ``ProgressBoard``: reports in, a summary out. Pure arithmetic over what the nodes hold; times
-/// are those that the leader wrote.
+/// Aggregates the workers' reports on a ``ProgressBoard`` into a summary. It performs no I/O, and uses only the
+/// timestamps that the leader gave the nodes.
 package struct ProgressLedger: Sendable {
     private struct Entry {
         var worker: GroupMember
@@ -11,19 +11,19 @@ package struct ProgressLedger: Sendable {
         var samples: [(time: Int64, done: Int64)] = []
     }
 
-    /// Over how many reports a rate is taken.
+    /// The number of recent reports from which a worker's rate is computed.
     package static let sampleLimit = 8
     /// How many lost workers are remembered.
     package static var lostLimit: Int { RecipeLimits.remembered.value }
 
     private var entries: [NodeName: Entry] = [:]
     private var invalid: Set<NodeName> = []
-    /// The lost ones, the longest lost first.
+    /// The lost workers, in the order in which they were lost.
     private var lost: [NodeName] = []
 
     package init() {}
 
-    /// Takes the changes of the group of workers.
+    /// Applies a change of the group of workers, and returns the new summary.
     package mutating func take(_ change: GroupChange) -> ProgressSummary {
         for member in change.left { leave(NodeName(member.name)) }
         for member in change.joined + change.changed { report(member) }
@@ -46,7 +46,7 @@ package struct ProgressLedger: Sendable {
     private mutating func report(_ member: GroupMember) {
         let name = NodeName(member.name)
         guard let report = try? ProgressReport(configurationBytes: member.payload) else {
-            // Whoever it is, it is no worker that could be shown.
+            // The node does not hold a report, so count it as invalid instead of showing it as a worker.
             entries[name] = nil
             lost.removeAll { $0 == name }
             invalid.insert(name)
@@ -56,7 +56,8 @@ package struct ProgressLedger: Sendable {
         var entry = entries[name] ?? Entry(worker: member, report: report)
         if entry.isLost {
             lost.removeAll { $0 == name }
-            // The record that a finished worker leaves is made in place of its node: the same work.
+            // A restarted worker starts a new rate. A finished worker keeps its samples, because it only replaced its
+            // node with a final record.
             if report.state == .running { entry.samples = [] }
         }
         (entry.worker, entry.report, entry.isLost) = (member, report, false)
@@ -68,7 +69,7 @@ package struct ProgressLedger: Sendable {
         entries[name] = entry
     }
 
-    /// Everybody as they stand.
+    /// The current state of all workers.
     package var summary: ProgressSummary {
         let tally = NodeName(ProgressRecords.tallyName)
         let workers = entries.filter { $0.key != tally }.map { _, entry in

@@ -3,37 +3,39 @@ import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 
-/// The persistent nodes of a ``ProgressBoard``: the last reports of workers that have ended, and the tally of those that were
-/// removed.
+/// Manages the persistent nodes of a ``ProgressBoard``: the *records*, which are the final reports of ended workers,
+/// and the *tally*, which sums up the records that were removed.
 ///
-/// The tally is a finished worker's report, so that whoever does not know its name still shows the right sums.
+/// The tally has the format of a finished worker's report, so a reader that does not know its name still computes
+/// correct totals.
 struct ProgressRecords: Sendable {
     static let tallyName = RecipeMarks.tallyName
 
     let group: Group
-    /// How many records stay.
+    /// The maximum number of records to keep.
     let limit: Int
 
     private var tally: String { NodePath.text(of: Self.tallyName, below: group.path) }
 
     // MARK: - The last report
 
-    /// Puts the last report in the place of the worker's node, then removes the oldest records beyond the limit. Returns when
-    /// that is done or there is no connection; it goes on by itself then, also with the next session.
+    /// Replaces the worker's node with its final report, and then removes the oldest records beyond the limit. Without
+    /// a connection it returns early and continues in the background, on the next session if necessary.
     ///
-    /// - Parameter owner: the session that made the worker's node.
+    /// - Parameter owner: the session that created the worker's node.
     func leave(_ last: ProgressReport, at path: String, replacing owner: SessionID?) async {
         let (client, done) = (group.sessions.session, OneShot<Void>())
         let first = client.cleaner.repair("record a worker's last report", at: path) { client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
-                // In turn with the removal of the worker's node, which deletes by name.
+                // Serialise this write with any pending removal of the worker's node, which deletes by name and could
+                // hit the record.
                 try await PathTurns.shared.run(at: path, of: client) { () async throws(ZooKeeperError) in
                     guard done.value == nil else { return }
                     try await write(try last.bytes(for: path), at: path, replacing: owner, client)
                 }
             } catch {
                 if error.code.isWorthReconnecting || error.isSessionOver { throw error }
-                // Without a record the worker is at least not shown as running.
+                // The record cannot be written, so at least delete the node that shows the worker as running.
                 client.cleaner.disown(path)
             }
             done.fire(())
@@ -46,7 +48,7 @@ struct ProgressRecords: Sendable {
             guard done.value == nil, group.sessions.successor(of: client) != nil else { return }
             await leave(last, at: path, replacing: owner)
         }
-        // The loss of the session has only just been noticed, and the next one may be there at once.
+        // The session has just expired and the next one may be available at once, so wait for the retry.
         if client.state == .expired { await client.wait(for: rest) }
     }
 
@@ -55,7 +57,8 @@ struct ProgressRecords: Sendable {
     ) async throws(ZooKeeperError) {
         let attempt = Attempt(client, path, group.acl)
         for _ in 0..<RecipeLimits.attempts.value {
-            // After a lost answer the node may be another's, or the record that is wanted.
+            // Check the owner first. After a lost reply, the node may already be the record, or belong to another
+            // worker.
             try await client.sync(path)
             let found = try await client.exists(path)?.ephemeralOwner
             guard found == nil || found == owner || found == client.sessionID else { return }
@@ -64,7 +67,8 @@ struct ProgressRecords: Sendable {
                     (found == nil ? [] : [.delete(path)]) + [.create(path, bytes, acl: group.acl)])
                 return
             } catch let error where error.code == .noNode || error.code == .nodeExists {
-                // The node has come or gone meanwhile; an empty board goes too.
+                // The node was created or deleted meanwhile, so retry. The board's node is a container, and may have
+                // been removed too.
                 if error.code == .noNode, found == nil { try await attempt.makeParents(group.path) }
             }
         }
@@ -72,7 +76,8 @@ struct ProgressRecords: Sendable {
 
     // MARK: - Removing
 
-    /// Removes the oldest records beyond the limit. Each goes in one transaction with the addition of its units to the tally.
+    /// Removes the oldest records beyond the limit. One transaction deletes each record and adds its units to the
+    /// tally.
     private func prune(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
         for _ in 0..<RecipeLimits.attempts.value {
             let (records, found) = try await read(client)
@@ -82,7 +87,8 @@ struct ProgressRecords: Sendable {
                 for record in records.dropLast(limit) {
                     if let report = Self.report(in: record.payload) {
                         sum.done = sum.done.addingClamped(report.done)
-                        // Else the total of the board would be unknown for ever.
+                        // If the worker had no total, use its completed units. Otherwise the board's total would stay
+                        // unknown forever.
                         sum.total = (sum.total ?? 0).addingClamped(report.total ?? report.done)
                     }
                     let bytes = try sum.bytes(for: tally)
@@ -95,7 +101,7 @@ struct ProgressRecords: Sendable {
                 }
                 return
             } catch let error where [.noNode, .badVersion, .nodeExists].contains(error.code) {
-                // Another worker removes records too.
+                // Another worker is pruning concurrently, so read the records again.
             }
         }
     }
@@ -112,19 +118,19 @@ struct ProgressRecords: Sendable {
                 try await client.transaction([removal(of: record)])
                 removed += 1
             } catch let error where error.code == .noNode || error.code == .badVersion {
-                // Somebody else was faster, or it is at work again.
+                // Another client has removed the record, or a worker with this name is running again.
             }
         }
         return removed
     }
 
-    /// The records, the oldest first, and the tally.
+    /// Reads the records, oldest first, and the tally.
     private func read(
         _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> (records: [GroupMember], tally: GroupMember?) {
         let names = try await client.childrenIfPresent(of: group.path)
         let ended = try await group.members(named: names, client).filter { $0.session == .none }
-        // What holds no report is another recipe's, and stays.
+        // A node without a report belongs to another recipe, and must not be removed.
         let records = ended.filter { $0.name != Self.tallyName && Self.report(in: $0.payload) != nil }
         return (
             records.sorted { ($0.incarnation, $0.name) < ($1.incarnation, $1.name) },
@@ -136,6 +142,6 @@ struct ProgressRecords: Sendable {
         .delete(NodePath.text(of: record.name, below: group.path), version: record.version)
     }
 
-    /// `nil` for data that is none.
+    /// Decodes a report; returns `nil` if the data is not a report.
     static func report(in bytes: [UInt8]) -> ProgressReport? { try? ProgressReport(configurationBytes: bytes) }
 }

@@ -2,24 +2,24 @@
 public struct ProgressReport: Codable, Hashable, Sendable, ConfigurationValue {
     /// The state of a worker.
     public enum State: String, Codable, Hashable, Sendable {
-        /// It is at work.
+        /// The worker is running.
         case running
-        /// It has finished its work.
+        /// The worker has finished its work.
         case finished
-        /// It has given up.
+        /// The worker has stopped without finishing its work.
         case failed
     }
 
     /// How many units are done.
     public var done: Int64
-    /// How many there are; `nil` if nobody knows.
+    /// The total number of units; `nil` if it is unknown.
     public var total: Int64?
-    /// A text for people.
+    /// A human-readable status text.
     public var text: String
     /// The state of the worker.
     public var state: State
 
-    /// A report.
+    /// Creates a report.
     public init(done: Int64 = 0, total: Int64? = nil, text: String = "", state: State = .running) {
         self.done = done
         self.total = total
@@ -32,31 +32,32 @@ public struct ProgressReport: Codable, Hashable, Sendable, ConfigurationValue {
 public struct WorkerProgress: Hashable, Sendable {
     /// The state of a worker.
     public enum State: Hashable, Sendable {
-        /// It is at work.
+        /// The worker is running.
         case running
-        /// It has finished its work.
+        /// The worker has finished its work.
         case finished
-        /// It has given up.
+        /// The worker has stopped without finishing its work.
         case failed
-        /// Its session ended while it was at work: it has not said that it finished.
+        /// The worker's session ended before the worker reported that it had finished.
         case lost
     }
 
-    /// The name of its node.
+    /// The name of the worker's node.
     public let name: String
     /// The state of the worker.
     public let state: State
-    /// What it reported last.
+    /// The worker's latest report.
     public let report: ProgressReport
-    /// Units a second over its last reports, by the times at which the leader wrote them; `nil` before the second.
+    /// Units per second over the worker's recent reports, by the leader's timestamps; `nil` until there are two
+    /// reports.
     public let rate: Double?
-    /// When its node was made: milliseconds since 1970, by the leader's clock.
+    /// When the worker's node was created, in milliseconds since 1970 by the leader's clock.
     public let startedMilliseconds: Int64
-    /// When it last reported: milliseconds since 1970, by the leader's clock.
+    /// When the worker last reported, in milliseconds since 1970 by the leader's clock.
     public let reportedMilliseconds: Int64
 }
 
-/// All workers of a ``ProgressBoard`` together.
+/// The combined progress of all workers of a ``ProgressBoard``.
 public struct ProgressSummary: Hashable, Sendable {
     /// The workers, sorted by name.
     public let workers: [WorkerProgress]
@@ -65,10 +66,10 @@ public struct ProgressSummary: Hashable, Sendable {
     /// The sums of the workers that have ended and are not shown any more.
     let removed: ProgressReport?
 
-    /// Units that are done, those of lost workers and of workers that `keepingFinished` has removed included.
+    /// The completed units of all workers, including lost workers and workers that `keepingFinished` has removed.
     public var done: Int64 { workers.reduce(removed?.done ?? 0) { $0.addingClamped($1.report.done) } }
 
-    /// Units that there are; `nil` while a worker does not know its own.
+    /// The total units of all workers; `nil` while any worker's total is unknown.
     public var total: Int64? {
         workers.reduce(Int64?.some(removed?.total ?? 0)) { sum, worker in
             guard let sum, let total = worker.report.total else { return nil }
@@ -76,10 +77,11 @@ public struct ProgressSummary: Hashable, Sendable {
         }
     }
 
-    /// Units a second of all that are at work.
+    /// The combined rate of the running workers, in units per second.
     public var rate: Double { workers.reduce(0) { $1.state == .running ? $0 + ($1.rate ?? 0) : $0 } }
 
-    /// How long it will take at this rate; `nil` if the total is not known or nothing moves.
+    /// The estimated time until the running workers finish; `nil` if one of their totals is unknown or there is no
+    /// progress.
     public var remaining: Duration? {
         let left = workers.reduce(Int64?.some(0)) { sum, worker in
             guard worker.state == .running else { return sum }
@@ -97,7 +99,7 @@ public struct ProgressSummary: Hashable, Sendable {
 }
 
 extension Int64 {
-    /// The sum, at the end of the range instead of beyond it: reports come from outside.
+    /// Adds with saturation instead of trapping on overflow, because reports come from other processes.
     func addingClamped(_ other: Int64) -> Int64 {
         let (sum, overflow) = addingReportingOverflow(other)
         return overflow ? (other > 0 ? .max : .min) : sum

@@ -2,9 +2,10 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// A worker on a ``ProgressBoard``: reports how far it is, as often as it likes.
+/// The handle through which a worker reports its progress to a ``ProgressBoard``.
 ///
-/// Reporting never waits and never fails: what is newest is written at most once in the board's interval.
+/// Reporting never waits and never fails, so it can be done at any rate. The newest report is written at most once in
+/// the board's interval.
 public final class ProgressWorker: Sendable {
     private let board: ProgressBoard
     let membership: Membership
@@ -24,7 +25,7 @@ public final class ProgressWorker: Sendable {
         let task = Task.detached(executorPreference: runtime.executor) { [weak self] in
             for await _ in stream {
                 guard await self?.write() != nil else { return }
-                // Throws only when cancelled, because the worker has ended.
+                // The sleep throws only when this task is cancelled, because the worker has ended.
                 guard (try? await runtime.sleep(for: interval)) != nil else { return }
             }
         }
@@ -39,7 +40,7 @@ public final class ProgressWorker: Sendable {
     /// The last report, even if it has not been written yet.
     public var current: ProgressReport { report.withLock { $0 } }
 
-    /// Reports; what is not given stays as it was.
+    /// Updates the report. Omitted fields keep their values.
     public func report(done: Int64? = nil, total: Int64? = nil, text: String? = nil) {
         report.withLock { report in
             if let done { report.done = done }
@@ -49,7 +50,7 @@ public final class ProgressWorker: Sendable {
         news.yield()
     }
 
-    /// Reports some units more.
+    /// Adds to the number of completed units.
     public func advance(by units: Int64 = 1) {
         report.withLock { report in
             let (sum, overflow) = report.done.addingReportingOverflow(units)
@@ -58,9 +59,10 @@ public final class ProgressWorker: Sendable {
         news.yield()
     }
 
-    /// Ends the work and leaves the last report behind for those who look later.
+    /// Ends the worker, and stores its final report for later readers.
     ///
-    /// Returns when it is written; over a lost connection or session it goes on by itself. Does nothing if the worker has ended.
+    /// Returns when the report is written. If the connection or session is lost, the write continues in the background.
+    /// Does nothing if the worker has already ended.
     ///
     /// - Cost: three requests.
     public func end(_ state: ProgressReport.State = .finished, text: String? = nil) async {
@@ -75,7 +77,7 @@ public final class ProgressWorker: Sendable {
         await board.records.leave(last, at: keeper.path, replacing: keeper.owner)
     }
 
-    /// Writes what is newest; a report that does not get through is tried again after the interval.
+    /// Writes the newest report. A failed write is retried after the interval.
     private func write() async {
         do {
             try await membership.update(try current.configurationBytes())

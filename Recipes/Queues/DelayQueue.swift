@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// A queue between programs whose items can be taken only after a delay.
+/// A queue that several processes share, whose items can be taken only after a delay.
 ///
 /// ```swift
 /// let reminders = DelayQueue<Reminder>(client, at: "/queues/reminders")
@@ -10,26 +10,26 @@ import RecipeLayouts
 /// let due = try await reminders.take()
 /// ```
 ///
-/// Guarantees, cancellation, session loss and limits are those of ``DistributedQueue``; but:
+/// Guarantees, cancellation, session loss and limits are the same as for ``DistributedQueue``, with these differences:
 ///
-/// - **Order**: an item is handed out when its moment has come, by the clock of whoever takes; moments are made with the
-///   clock of whoever puts. Those that are due come in the order of their moments as far as they were read together.
-/// - **Layout**: `<path>/queue-|<moment>|<n>`, as Curator's `DistributedDelayQueue`: milliseconds since 1970 in
-///   hexadecimal digits. Items without a moment are due at once.
+/// - **Order**: the producer's clock sets an item's due time, and the consumer's clock decides whether that time has
+///   come. Due items that were read together are delivered in order of due time.
+/// - **Layout**: `<path>/queue-|<moment>|<n>`, as in Curator's `DistributedDelayQueue`. The moment is the due time in
+///   milliseconds since 1970, in hexadecimal. Items without a due time are due at once.
 /// - **Cost**: see `docs/Queues.md`.
 public final class DelayQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }
 
-    /// A queue at a path, which is created when it is first needed.
+    /// Creates a handle for the queue at a path. The queue's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that puts and takes.
-    ///   - path: the parent of the items, not the root; for nothing else.
+    ///   - path: the parent of the items. It must not be the root or be used for anything else.
     ///   - limit: how many items there may be, claimed ones and those that are not due included; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
-    ///   - identity: what others see of a consumer, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5, identity: String = "",
         acl: [ACL] = .clientDefault
@@ -72,7 +72,8 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(pauses: pauses, onFailure: onFailure, until: end, body)
     }
 
-    /// The same with so many items at a time, each in a task of its own, until the calling task is cancelled.
+    /// Hands up to `concurrency` items at a time to the body, each in its own task, until the calling task is
+    /// cancelled.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -81,7 +82,8 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: nil, body)
     }
 
-    /// The same with so many items at a time and a graceful end, which finishes all of them.
+    /// Hands up to `concurrency` items at a time to the body. When `end` returns or throws, the items in progress are
+    /// finished and the call returns.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -101,27 +103,27 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
         try await core.claim(.once)
     }
 
-    /// How many items there are, claimed ones and those that are not due included. One request.
+    /// Returns the number of items, including those that are claimed or not yet due. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
     }
 
-    /// Items in the order of their moments, each with the consumer that has it. Two requests and one for each hundred
-    /// items.
+    /// Lists items in order of due time, each with the consumer that has claimed it. Costs two requests, plus one for
+    /// each hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }
 
-    /// Shows what ``list(limit:)`` returns one after the other, for queues that are larger than memory.
+    /// Streams the entries of ``list(limit:)`` to `body`, for queues that do not fit in memory.
     package func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
         try await core.browser.forEach(limit: limit, body)
     }
 
-    /// The queue of items that were handed out as often as allowed, or that are not an `Item`. You can read it and take
-    /// from it.
+    /// The queue of items that reached the delivery limit or could not be decoded as an `Item`. You can list them and
+    /// take them.
     public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
-    /// Puts dead letters back, to be taken at once; see ``DistributedQueue/retryDeadLetters(limit:)``.
+    /// Moves dead letters back into the queue, due immediately; see ``DistributedQueue/retryDeadLetters(limit:)``.
     @discardableResult
     public func retryDeadLetters(limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .due(milliseconds: core.client.runtime.wallTime.milliseconds), limit: limit)

@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// A queue between programs: first in, first out.
+/// A first-in, first-out queue that several processes share.
 ///
 /// ```swift
 /// let jobs = DistributedQueue<Job>(client, at: "/queues/jobs", limit: 10_000)
@@ -11,40 +11,42 @@ import RecipeLayouts
 /// let next = try await jobs.take(timeout: .seconds(5))                     // once, or lost with this process
 /// ```
 ///
-/// It keeps state, the items that it has read ahead: make one for a path and keep it.
+/// The object caches the items that it has read ahead, so create one for each path and reuse it.
 ///
-/// - **Guarantee**: after `put` has returned, the item is in the queue once, even if connections were lost meanwhile.
-///   `take` hands each item to one caller only. `consume` and `receive` hand it out until somebody finishes with it: at
-///   least once, to one consumer at a time as long as its session lives.
-/// - **Order**: one client takes in the order in which items were put. Several clients that take at the same time spread
-///   over the first 512 items at most, the more the more often they meet, so an item may be overtaken by that many.
-/// - **Layout**: `<path>/qn-<n>`, or Curator's or kazoo's names; items of all three are taken. Beside it
-///   `<path>-state` (claims, lines of those who wait) and `<path>-dead`.
-/// - **Cancellation** and deadlines end waiting, also without a connection. A transaction that has been sent is waited
-///   for, a second at most; what a take may have got then goes back to the end of the queue, so that no item is handed to
-///   nobody.
-/// - **Tries**, and calls with a timeout of zero, do not wait. They throw `connectionLoss` while there is no connection.
-/// - **Session loss**: calls throw. Claimed items return; a put or take that was under way has an unknown outcome. With an
-///   `EnsembleClient` all other calls that wait go on with the next session.
-/// - **No herd**: those who wait stand in line; an item, or room, wakes one of them.
+/// - **Guarantee**: after `put` has returned, the item is in the queue exactly once, even if connections were lost
+///   meanwhile. `take` hands each item to one caller only. `consume` and `receive` deliver an item until a consumer
+///   finishes it: at least once, and to one consumer at a time as long as that consumer's session lives.
+/// - **Order**: a single client takes items in the order in which they were put. Concurrent clients spread out as they
+///   collide, over the first 512 items at most, so an item may be overtaken by that many others.
+/// - **Layout**: `<path>/qn-<n>`, or Curator's or kazoo's names; items of all three layouts can be taken.
+///   `<path>-state` holds the claims and the waiting clients, and `<path>-dead` the dead letters.
+/// - **Cancellation** and deadlines end a wait, even without a connection. If a transaction has been sent, the call
+///   waits at most a second for the reply. Items that a take may have removed then go back to the end of the queue, so
+///   that they are not lost.
+/// - **Non-blocking calls** (the `try` methods, and a timeout of zero) throw `connectionLoss` while there is no
+///   connection.
+/// - **Session loss**: calls throw, and claimed items become free. A put or take in flight has an unknown outcome. With
+///   an `EnsembleClient`, all other waiting calls continue on the next session.
+/// - **No herd effect**: waiters form a line, and a new item or a free slot wakes only one of them.
 /// - **Cost**: see `docs/Queues.md`.
-/// - **Limits**: 2³¹ − 10⁶ items per path altogether; for each further client that puts at the same time the limit
-///   of the queue may be exceeded by 16 items, or by those that it puts together; an item has at most a little less than the server's frame limit.
+/// - **Limits**: a path accepts 2³¹ − 10⁶ items over its lifetime. Each additional concurrent producer may exceed the
+///   queue's limit by 16 items, or by the size of its batch. An item must be a little smaller than the server's frame
+///   limit.
 /// - **Source**: the queue recipe of ZooKeeper's documentation; claims are those of Curator's `lockPath`.
 public final class DistributedQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }
 
-    /// A queue at a path, which is created when it is first needed.
+    /// Creates a handle for the queue at a path. The queue's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that puts and takes.
-    ///   - path: the parent of the items, not the root; for nothing else.
+    ///   - path: the parent of the items. It must not be the root or be used for anything else.
     ///   - limit: how many items there may be, claimed ones included; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
-    ///   - layout: how items are named that this client puts.
-    ///   - identity: what others see of a consumer, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - layout: how this client names the items that it puts.
+    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
         layout: QueueLayout = .zooKeeper, identity: String = "", acl: [ACL] = .clientDefault
@@ -58,35 +60,35 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     // MARK: - Putting
 
-    /// Puts an item at the end. Waits while the queue is full.
+    /// Appends an item. Waits while the queue is full.
     ///
-    /// - Throws: `deadlineExceeded` or `cancelled` if there was no room in time, `sequenceExhausted`, `badArguments` for an
-    ///   item that is too large, what the item's conversion throws, or what a request threw. After `operationTimeout`, and
-    ///   if the session is over, the item may be in the queue or not.
+    /// - Throws: `deadlineExceeded` or `cancelled` if there was no room in time, `sequenceExhausted`, `badArguments`
+    ///   for an item that is too large, or the error from encoding the item or from a request. After `operationTimeout`
+    ///   or the end of the session, it is unknown whether the item is in the queue.
     public func put(_ item: Item, timeout: Duration? = nil) async throws {
         try await sessions.put([item], at: .atTheEnd, timeout: timeout)
     }
 
-    /// Puts items in their order, up to a hundred in one transaction: all of these are there, or none.
+    /// Appends items in order, in atomic batches of up to a hundred.
     public func put(contentsOf items: [Item], timeout: Duration? = nil) async throws {
         try await sessions.put(items, at: .atTheEnd, timeout: timeout)
     }
 
-    /// Puts an item if there is room, and returns whether there was.
+    /// Puts an item unless the queue is full, and returns whether the item was put.
     public func tryPut(_ item: Item) async throws -> Bool {
         try await sessions.tryPut(item, at: .atTheEnd)
     }
 
     // MARK: - Taking
 
-    /// Takes the first item out of the queue. Waits while there is none.
+    /// Removes and returns the first item. Waits while the queue is empty.
     ///
-    /// - Throws: `deadlineExceeded` or `cancelled` if there was none in time, or what a request threw.
+    /// - Throws: `deadlineExceeded` or `cancelled` if no item arrived in time, or the error of a failed request.
     public func take(timeout: Duration? = nil) async throws(ZooKeeperError) -> Item {
         try await sessions.takeFirst(timeout: timeout)
     }
 
-    /// Takes items out of the queue in one transaction: at least one, for which it waits, and at most `count`.
+    /// Removes and returns up to `count` items in one transaction. Waits until there is at least one.
     public func take(upTo count: Int, timeout: Duration? = nil) async throws(ZooKeeperError) -> [Item] {
         try await sessions.take(upTo: count, timeout: timeout)
     }
@@ -98,21 +100,21 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     // MARK: - Consuming
 
-    /// Hands items to the body, one at a time, until the calling task is cancelled or the session is over. When the body returns,
-    /// its item leaves the queue. When it throws, the item is handed out again after a while.
+    /// Hands items to the body, one at a time, until the calling task is cancelled or the session is over. When the
+    /// body returns, its item leaves the queue. When it throws, the item is handed out again after a while.
     ///
-    /// The body keeps the caller's isolation, and runs in a child task that is cancelled when the claim is lost. Items that were
-    /// handed out too often go to the ``deadLetters``. A delivery does not count if its body throws after the task was cancelled
-    /// or the client closed.
+    /// The body keeps the caller's isolation, and runs in a child task that is cancelled when the claim is lost. Items
+    /// that were handed out too often go to the ``deadLetters``. A delivery does not count if its body throws after the
+    /// task was cancelled or the client closed.
     ///
     /// - Parameters:
-    ///   - pauses: how long a failed item waits before it is handed out again. This client keeps it meanwhile. If the
-    ///     client goes, others can take it.
-    ///   - onFailure: is called with the error of a body, or when a claim was lost.
-    ///   - end: for a graceful end. When it returns or throws, the present item is finished and the call returns. With it the
-    ///     call also returns when the task is cancelled.
+    ///   - pauses: the backoff before a failed item is delivered again. This client keeps its claim meanwhile. If its
+    ///     session ends, other consumers can take the item.
+    ///   - onFailure: called when the body throws or a claim is lost.
+    ///   - end: triggers a graceful shutdown. When it returns or throws, the current item is finished and the call
+    ///     returns. If `end` is given, cancellation also makes the call return instead of throwing.
     ///   - body: handles one item. If it throws, the item is handed out again.
-    /// - Throws: `sessionExpired`, or what a request threw; without `end` also `cancelled`.
+    /// - Throws: `sessionExpired` or the error of a failed request; without `end` also `cancelled`.
     public func consume(
         pauses: RetryPauses = .init(), onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
         until end: (@Sendable () async throws -> Void)? = nil,
@@ -121,7 +123,8 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(pauses: pauses, onFailure: onFailure, until: end, body)
     }
 
-    /// The same with so many items at a time, each in a task of its own, until the calling task is cancelled.
+    /// Hands up to `concurrency` items at a time to the body, each in its own task, until the calling task is
+    /// cancelled.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -130,7 +133,8 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: nil, body)
     }
 
-    /// The same with so many items at a time and a graceful end, which finishes all of them.
+    /// Hands up to `concurrency` items at a time to the body. When `end` returns or throws, the items in progress are
+    /// finished and the call returns.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -140,7 +144,8 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: end, body)
     }
 
-    /// Claims the first free item. Waits while there is none. It leaves the queue with ``QueueDelivery/finish()``.
+    /// Claims the first free item, waiting while there is none. The item stays in the queue until you call
+    /// ``QueueDelivery/finish()``.
     public func receive(timeout: Duration? = nil) async throws(ZooKeeperError) -> QueueDelivery<Item> {
         try await sessions.claimFirst(timeout: timeout)
     }
@@ -150,32 +155,33 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
         try await core.claim(.once)
     }
 
-    // MARK: - Looking
+    // MARK: - Inspecting
 
-    /// How many items there are, claimed ones included. One request.
+    /// Returns the number of items, including claimed ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
     }
 
-    /// Items from the first on, each with the consumer that has it. Two requests and one for each hundred items.
+    /// Lists items in queue order, each with the consumer that has claimed it. Costs two requests, plus one for each
+    /// hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }
 
-    /// Shows what ``list(limit:)`` returns one after the other, for queues that are larger than memory.
+    /// Streams the entries of ``list(limit:)`` to `body`, for queues that do not fit in memory.
     package func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
         try await core.browser.forEach(limit: limit, body)
     }
 
-    /// The queue of items that were handed out as often as allowed, or that are not an `Item`. You can read it and take
-    /// from it.
+    /// The queue of items that reached the delivery limit or could not be decoded as an `Item`. You can list them and
+    /// take them.
     public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
     /// Puts dead letters back at the end of the queue, as if they were new, the oldest first.
     ///
-    /// - Parameter limit: how many at most; `nil` for those there are now.
-    /// - Returns: how many there were.
-    /// - Cost: one request for up to a hundred, and those to read them.
+    /// - Parameter limit: the maximum number to move; `nil` for all current dead letters.
+    /// - Returns: the number of items moved.
+    /// - Cost: one transaction for each hundred items, plus the requests that read them.
     @discardableResult
     public func retryDeadLetters(limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .atTheEnd, limit: limit)

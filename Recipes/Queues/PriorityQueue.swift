@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// A queue between programs in which the most urgent item comes first.
+/// A queue that several processes share, in which the most urgent item comes first.
 ///
 /// ```swift
 /// let jobs = PriorityQueue<Job>(client, at: "/queues/jobs")
@@ -10,27 +10,29 @@ import RecipeLayouts
 /// let next = try await jobs.take()
 /// ```
 ///
-/// Guarantees, cancellation, session loss and limits are those of ``DistributedQueue``; but:
+/// Guarantees, cancellation, session loss and limits are the same as for ``DistributedQueue``, with these differences:
 ///
-/// - **Order**: the lowest priority first, and among equal ones first in, first out. Whoever takes looks at all items
-///   that were put before. Several clients that take at the same time spread over items of the same priority only.
-/// - **Layout**: `<path>/queue-<priority><n>` as Curator's `DistributedPriorityQueue`, or `<path>/entry-<priority>-<n>`
-///   as kazoo's `Queue`. Items of both are taken, in one order; those without a priority have 0.
+/// - **Order**: the lowest priority value comes first, and equal priorities are first in, first out. A take considers
+///   every item that was put before the take began. Concurrent clients spread out only over items of the same priority.
+/// - **Layout**: `<path>/queue-<priority><n>` as in Curator's `DistributedPriorityQueue`, or
+///   `<path>/entry-<priority>-<n>` as in kazoo's `Queue`. Items of both layouts share one order, and an item without a
+///   priority has priority 0.
 /// - **Cost**: see `docs/Queues.md`.
 public final class PriorityQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }
 
-    /// A queue at a path, which is created when it is first needed.
+    /// Creates a handle for the queue at a path. The queue's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that puts and takes.
-    ///   - path: the parent of the items, not the root; for nothing else.
+    ///   - path: the parent of the items. It must not be the root or be used for anything else.
     ///   - limit: how many items there may be, claimed ones included; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
-    ///   - layout: how items are named that this client puts: Curator's or kazoo's, which knows priorities from 0 to 999.
-    ///   - identity: what others see of a consumer, such as a host name.
-    ///   - acl: the access control list of the nodes that this creates.
+    ///   - layout: how this client names the items that it puts: as Curator does, or as kazoo does, which allows
+    ///     priorities from 0 to 999.
+    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
         layout: QueueLayout = .curator, identity: String = "", acl: [ACL] = .clientDefault
@@ -44,17 +46,18 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
 
     /// Puts an item behind those of the same priority. Waits while the queue is full.
     ///
-    /// - Throws: as ``DistributedQueue/put(_:timeout:)``; `badArguments` if the layout does not know the priority.
+    /// - Throws: the errors of ``DistributedQueue/put(_:timeout:)``; `badArguments` if the layout cannot express the
+    ///   priority.
     public func put(_ item: Item, priority: Int32, timeout: Duration? = nil) async throws {
         try await sessions.put([item], at: .priority(priority), timeout: timeout)
     }
 
-    /// Puts items of one priority, up to a hundred in one transaction: all of these are there, or none.
+    /// Puts items of one priority, in atomic batches of up to a hundred.
     public func put(contentsOf items: [Item], priority: Int32, timeout: Duration? = nil) async throws {
         try await sessions.put(items, at: .priority(priority), timeout: timeout)
     }
 
-    /// Puts an item if there is room, and returns whether there was.
+    /// Puts an item unless the queue is full, and returns whether the item was put.
     public func tryPut(_ item: Item, priority: Int32) async throws -> Bool {
         try await sessions.tryPut(item, at: .priority(priority))
     }
@@ -78,7 +81,8 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(pauses: pauses, onFailure: onFailure, until: end, body)
     }
 
-    /// The same with so many items at a time, each in a task of its own, until the calling task is cancelled.
+    /// Hands up to `concurrency` items at a time to the body, each in its own task, until the calling task is
+    /// cancelled.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -87,7 +91,8 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
         try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: nil, body)
     }
 
-    /// The same with so many items at a time and a graceful end, which finishes all of them.
+    /// Hands up to `concurrency` items at a time to the body. When `end` returns or throws, the items in progress are
+    /// finished and the call returns.
     public func consume(
         concurrency: Int, pauses: RetryPauses = .init(),
         onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
@@ -107,27 +112,28 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
         try await core.claim(.once)
     }
 
-    /// How many items there are, claimed ones included. One request.
+    /// Returns the number of items, including claimed ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
     }
 
-    /// Items from the most urgent on, each with the consumer that has it. Two requests and one for each hundred items.
+    /// Lists items, most urgent first, each with the consumer that has claimed it. Costs two requests, plus one for
+    /// each hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }
 
-    /// Shows what ``list(limit:)`` returns one after the other, for queues that are larger than memory.
+    /// Streams the entries of ``list(limit:)`` to `body`, for queues that do not fit in memory.
     package func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
         try await core.browser.forEach(limit: limit, body)
     }
 
-    /// The queue of items that were handed out as often as allowed, or that are not an `Item`. You can read it and take
-    /// from it.
+    /// The queue of items that reached the delivery limit or could not be decoded as an `Item`. You can list them and
+    /// take them.
     public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
-    /// Puts dead letters back with this priority, because their own is not kept; see
-    /// ``DistributedQueue/retryDeadLetters(limit:)``.
+    /// Moves dead letters back into the queue with the given priority, because their original priority is not stored;
+    /// see ``DistributedQueue/retryDeadLetters(limit:)``.
     @discardableResult
     public func retryDeadLetters(priority: Int32, limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .priority(priority), limit: limit)

@@ -1,28 +1,29 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// Decides whether items may be put: whether the queue has room and numbers left for them.
+/// Decides whether a put may proceed: the queue must have room, and sequence numbers left.
 ///
-/// It counts the puts of one client that are under way, for a count of the servers may or may not include them.
+/// It tracks one client's puts in flight, because the child count that a server reports may or may not include them.
 struct QueueAdmission {
     enum Verdict: Hashable {
         case admitted
         case full
-        /// It depends on puts of this client: count again when so many items have finished.
+        /// The verdict depends on this client's puts in flight. Count the queue again when `finished` reaches this
+        /// value.
         case uncertain(untilFinished: Int)
         case exhausted
     }
 
     /// How many items were admitted so far.
     private var admitted = 0
-    /// For how many of them the put has ended, with whatever result.
+    /// The number of admitted items whose put has completed, successfully or not.
     private(set) var finished = 0
-    /// Items that may be put under this limit without counting again.
+    /// How many more items may be put without counting the queue again, and the queue limit for which that holds.
     private var credit = (items: 0, limit: 0)
-    /// Whether numbers were left when this client last saw the queue's counter.
+    /// Whether sequence numbers were left when this client last saw the queue's counter.
     private var hasNumbers = false
 
-    /// Admits items if that takes no look at the queue.
+    /// Admits items if the cached state allows it. Returns `false` if the caller has to read the queue's `Stat` first.
     mutating func admitUnseen(_ count: Int, limit: Int?) -> Bool {
         guard hasNumbers, limit == nil || limit == credit.limit && credit.items >= count else { return false }
         credit.items = max(0, credit.items - count)
@@ -30,12 +31,12 @@ struct QueueAdmission {
         return true
     }
 
-    /// Judges by a look at the queue.
+    /// Decides from a freshly read `Stat` of the queue whether `count` items may be put.
     ///
     /// - Parameters:
-    ///   - queue: the facts of its node; `nil` if there is none.
-    ///   - pins: how many of its children are no items.
-    ///   - counted: what ``finished`` was before the look was asked for.
+    ///   - queue: the `Stat` of the queue's node; `nil` if the node does not exist.
+    ///   - pins: the number of its children that are not items; see ``LastingNode``.
+    ///   - counted: the value of ``finished`` before the `Stat` was requested.
     mutating func admit(_ count: Int, limit: Int?, queue: Stat?, pins: Int = 0, counted: Int) -> Verdict {
         hasNumbers = Self.hasNumbers(queue)
         guard hasNumbers else { return .exhausted }
@@ -51,15 +52,15 @@ struct QueueAdmission {
         return .admitted
     }
 
-    /// The put of items that were admitted has ended.
+    /// Records that the put of `count` admitted items has completed.
     ///
-    /// - Parameter sequence: the number of the last one, if it is known.
+    /// - Parameter sequence: the sequence number of the last item, if it is known.
     mutating func finish(_ count: Int, sequence: Int32?) {
         finished += count
         if let sequence, !(0..<QueueItemName.lastSequence).contains(sequence) { hasNumbers = false }
     }
 
-    /// Whether the next child of a node gets a number that an item may have.
+    /// Returns whether the queue's next sequence number is still in the range allowed for items.
     static func hasNumbers(_ queue: Stat?) -> Bool {
         queue.map { SequentialName.nextNumber(below: $0) <= QueueItemName.lastSequence } ?? true
     }

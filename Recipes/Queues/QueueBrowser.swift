@@ -8,14 +8,14 @@ struct QueueBrowser: Sendable {
     let nodes: QueueNodes
     let ordering: QueueOrdering
 
-    /// Items from the head on, with those who have claimed them.
+    /// Returns the first `limit` items, each with the consumer that has claimed it.
     func list(limit: Int) async throws(ZooKeeperError) -> [QueueEntry] {
         var entries: [QueueEntry] = []
         try await forEach(limit: limit) { entries.append($0) }
         return entries
     }
 
-    /// Shows items from the head on, with those who have claimed them; at any time only some are in memory.
+    /// Passes the first `limit` items to `body`. Reads them in batches, so that only one batch is in memory at a time.
     func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
         var names: [QueueItemName]
         let claims: Set<NodeName>
@@ -52,7 +52,7 @@ struct QueueBrowser: Sendable {
             consumer: claim.map { QueueClaim.identity(in: $0.bytes) })
     }
 
-    /// The items in a node: one, unless Curator put several.
+    /// Returns the payloads stored in an item's node. There is one, unless Curator packed several into its envelope.
     static func contents(of bytes: [UInt8], in name: QueueItemName) -> [[UInt8]] {
         guard name.text.utf8.starts(with: QueueMarks.curator.utf8) else { return [bytes] }
         return CuratorEnvelope.open(bytes) ?? [bytes]

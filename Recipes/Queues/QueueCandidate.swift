@@ -1,12 +1,12 @@
 import ConclaveCore
 
-/// An item that has been read and not been taken yet: somebody else may be faster.
+/// An item that this client has read but not yet taken or claimed. Another client may get it first.
 package struct QueueCandidate: Hashable, Sendable {
     package let name: QueueItemName
     package let data: [UInt8]
-    /// The node's version: how often the item was handed to a consumer, as every claim writes it.
+    /// The node's version. Every claim writes the node, so the version equals the number of deliveries.
     package let version: Int32
-    /// The transaction that made the node: another item of the same name has another one.
+    /// The zxid that created the node, which distinguishes this item from a later one with the same name.
     package let created: Zxid
 
     package init(name: QueueItemName, data: [UInt8], version: Int32, created: Zxid = .zero) {
@@ -17,12 +17,13 @@ package struct QueueCandidate: Hashable, Sendable {
     }
 }
 
-/// What is done with items that have been read. Each stands there with the version that was read, so nobody gets what somebody
-/// else got first.
+/// Builds the operations that take, claim and restore items. Takes and claims are conditional on the version that was
+/// read, so they fail if another client got the item first.
 extension QueueNodes {
-    /// Takes an item out of the queue.
+    /// Returns the operations that remove an item from the queue.
     ///
-    /// One that was handed out before may be claimed: then its claim is also created and deleted, which fails while there is one.
+    /// An item that was delivered before may be claimed now. For such an item the operations also create and delete the
+    /// claim node, which fails the transaction while a consumer holds a claim.
     func removal(of candidate: QueueCandidate, acl: [ACL]) -> [WriteOperation] {
         let deletion = WriteOperation.delete(item(candidate.name), version: candidate.version)
         guard candidate.version != 0 else { return [deletion] }
@@ -30,17 +31,19 @@ extension QueueNodes {
         return [.create(claim, [], mode: .ephemeral, acl: acl), .delete(claim, version: nil), deletion]
     }
 
-    /// What the name of an item of the same rank begins with.
+    /// Returns the item's path without its sequence number, for creating an item with the same priority or due time.
     func prefix(of candidate: QueueCandidate) -> String { String(item(candidate.name).dropLast(10)) }
 
-    /// Puts an item back that was taken: at the end, or under its own name if the queue has no numbers left.
+    /// Returns the operation that restores a taken item: at the end of the queue, or under its old name if the sequence
+    /// numbers are exhausted.
     func restoration(of candidate: QueueCandidate, hasNumbers: Bool, acl: [ACL]) -> WriteOperation {
         hasNumbers
             ? .create(prefix(of: candidate), candidate.data, mode: .persistentSequential, acl: acl)
             : .create(item(candidate.name), candidate.data, acl: acl)
     }
 
-    /// Claims an item, and writes its data again: its version counts deliveries.
+    /// Returns the operations that claim an item. They also rewrite the item's data, so that its version counts
+    /// deliveries.
     func claiming(of candidate: QueueCandidate, _ claim: [UInt8], acl: [ACL]) -> [WriteOperation] {
         [
             .create(self.claim(candidate.name), claim, mode: .ephemeral, acl: acl),
@@ -48,19 +51,19 @@ extension QueueNodes {
         ]
     }
 
-    /// Ends a claim and takes its delivery back. A version cannot be lowered, so the item is made anew under its name, and
-    /// written once for each earlier delivery.
+    /// Returns the operations that release a claim without counting its delivery. A version cannot be lowered, so the
+    /// item is recreated under the same name and written once for each earlier delivery.
     ///
     /// - Parameters:
-    ///   - candidate: as its claim has left it.
-    ///   - acl: the item's own list.
-    /// - Returns: `nil` if the list was not shown whole, or after too many deliveries.
+    ///   - candidate: the item, with the version that it has after the claim.
+    ///   - acl: the item's current ACL.
+    /// - Returns: `nil` if the server masked part of the ACL, or if the item has had too many deliveries.
     func uncounting(_ candidate: QueueCandidate, acl: [ACL]) -> [WriteOperation]? {
-        // Servers hide the digests of passwords from those who may not change the list.
+        // Servers mask password digests for clients that may not change the ACL.
         let isMasked = acl.contains { $0.identity.scheme == "digest" && $0.identity.id.hasSuffix(":x") }
         let (path, earlier) = (item(candidate.name), Int(candidate.version) - 1)
         guard !isMasked, (0...RecipeLimits.earlierDeliveries.value).contains(earlier) else { return nil }
-        // The data travel once, in the last write.
+        // Only the last write carries the data, so that it is sent once.
         let data = (0...earlier).map { $0 == earlier ? candidate.data : [] }
         return [
             .delete(claim(candidate.name)), .delete(path, version: candidate.version), .create(path, data[0], acl: acl),
@@ -68,7 +71,7 @@ extension QueueNodes {
             + data.dropFirst().map { .setData(path, $0) }
     }
 
-    /// Whether a transaction was refused because somebody else has the item, or because it has gone.
+    /// Returns whether a transaction failed because another client has claimed or removed this item.
     func isLost(_ candidate: QueueCandidate, to error: ZooKeeperError) -> Bool {
         switch error.code {
         case .noNode, .badVersion: error.path == item(candidate.name)

@@ -10,10 +10,11 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
     let core: QueueCore<Item>
     let pauses: RetryPauses
     let onFailure: Listener?
-    /// No item is claimed after it; `nil` if only cancellation ends the consumer.
+    /// Fires at a graceful shutdown, after which no more items are claimed; `nil` if only cancellation stops the
+    /// consumer.
     let closing: OneShot<Void>?
 
-    /// So many consumers side by side; the first that cannot go on cancels the others.
+    /// Runs `concurrency` consumer loops in parallel. The first loop that throws cancels the others.
     func run(
         concurrency: Int, _ body: @escaping @Sendable (QueueDelivery<Item>) async throws -> Void
     ) async throws(ZooKeeperError) {
@@ -35,19 +36,20 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         if let error { throw error }
     }
 
-    /// One item after the other. Returns after `closing`, and throws why it cannot go on.
+    /// Claims and handles one item at a time. Returns after `closing` has fired, and throws if a claim fails or the
+    /// task is cancelled.
     func run(_ body: Body) async throws(ZooKeeperError) {
         var failures = 0
         while closing?.value == nil {
-            // An item that was claimed in the last moment is handled: its delivery has been counted.
+            // An item claimed just as the shutdown begins is still handled, because its delivery has been counted.
             let claimed = try await unlessClosing { () throws(ZooKeeperError) in try await core.claim(.until(.never)) }
             guard case let delivery?? = claimed else { return }
             failures = try await handle(delivery, body) ? 0 : failures + 1
-            // The client may be closed as soon as this returns.
+            // Wait until the delivery's outcome is recorded, because the client may be closed as soon as `run` returns.
             await delivery.waitUntilSettled()
             let rest = failures == 0 ? .zero : pauses.rest(afterFailures: failures)
             guard rest > .zero else { continue }
-            // Cancelled meanwhile: the next claim tells.
+            // If the sleep is cancelled, the next claim throws `cancelled`.
             _ = try? await unlessClosing { try await core.client.runtime.sleep(for: rest) }
         }
     }
@@ -57,7 +59,8 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         return try await Duty.unless(closing, wait)
     }
 
-    /// - Returns: whether the item is done.
+    /// Runs the body, and then finishes the item or gives it back. Returns whether the item was handled without an
+    /// error.
     private func handle(_ delivery: QueueDelivery<Item>, _ body: Body) async throws(ZooKeeperError) -> Bool {
         do {
             try await delivery.hold.scope {
@@ -75,14 +78,14 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                     throw error
                 }
                 guard delivery.hold.isLive else { return }
-                // Also when the consumer is being stopped: its client may be closed next.
+                // Finish the item even if the task is cancelled, because the client may be closed next.
                 try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.finish() }
             }
             return true
         } catch {
             if Task.isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
             if closing?.value == nil || !error.isCancellation { onFailure?(delivery, error) }
-            // Errors of a single item are no reason to end; the next claim throws if the session is over.
+            // The failure of one item does not stop the consumer. The next claim throws if the session is over.
             return false
         }
     }

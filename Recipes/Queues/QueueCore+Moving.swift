@@ -5,8 +5,8 @@ import Synchronization
 
 /// Items that change their places: to the dead letters, back from there, and apart.
 extension QueueCore {
-    /// Puts several items that lie in one node into nodes of their own, at the end of the queue; among the dead letters if
-    /// there are no numbers for them.
+    /// Splits a node that holds several Curator items into one node for each, at the end of the queue. The items go to
+    /// the dead letters if the queue's sequence numbers are exhausted.
     func part(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
@@ -15,7 +15,7 @@ extension QueueCore {
         }
     }
 
-    /// Moves an item to the dead letters; it is passed over if they have no numbers left.
+    /// Moves an item to the dead letters. If their sequence numbers are exhausted, this client skips the item instead.
     func bury(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
@@ -35,13 +35,14 @@ extension QueueCore {
                 try await self.move([candidate], creates)
             }
         } catch {
-            // Whether it was this client or another that moved it: it is gone.
+            // Ignore the error if the item has already been moved or taken, whether by this client or by another.
             guard nodes.isLost(candidate, to: error) else { throw error }
         }
         state.withLock { $0.window.settleWon(candidate) }
     }
 
-    /// After a lost answer it is tried again: if it was performed the items are gone.
+    /// Removes the candidates and performs `creates` in one transaction. Retrying after a lost reply is safe: if the
+    /// first transaction was applied, the candidates are gone and the retry fails.
     private func move(
         _ candidates: [QueueCandidate], _ creates: [WriteOperation]
     ) async throws(ZooKeeperError) {
@@ -56,16 +57,14 @@ extension QueueCore {
         }
     }
 
-    // MARK: - Back from the dead letters
-
-    /// Puts dead letters back, as if they were new, the oldest first.
+    /// Moves dead letters back into the queue as new items, oldest first.
     ///
-    /// - Parameter place: where they go.
-    /// - Returns: how many there were.
+    /// - Parameter place: the position, priority or due time that the items get.
+    /// - Returns: the number of items moved.
     func retryDeadLetters(at place: ItemPlace, limit: Int?) async throws(ZooKeeperError) -> Int {
         let prefix = try prefix(for: place)
         let letters = deadLetters(with: client).core
-        // Those that die again meanwhile are left for another time.
+        // Fix the count now, so that this call does not retry items that become dead letters again while it runs.
         let limit = min(limit ?? .max, try await letters.count())
         let path = NodePath.text(of: prefix, below: nodes.items)
         var count = 0
@@ -82,7 +81,8 @@ extension QueueCore {
         return count
     }
 
-    /// Moves free items from the head elsewhere, all or none; those that others get first are left out.
+    /// Atomically replaces up to `count` free items at the head with the nodes that `create` describes, and returns how
+    /// many were moved. Skips items that other clients get first.
     private func moveFirst(
         upTo count: Int, _ create: @escaping @Sendable ([UInt8]) -> WriteOperation
     ) async throws(ZooKeeperError) -> Int {
@@ -99,7 +99,7 @@ extension QueueCore {
                     }
                     if let moved { return moved }
                 } catch {
-                    // The servers may take less at once than others do.
+                    // The batch may exceed these servers' request size limit, so retry with half as many items.
                     guard error.code == .badArguments, drawn.count > 1 else { throw error }
                     most = drawn.count / 2
                     drawn = []

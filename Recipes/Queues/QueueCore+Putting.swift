@@ -3,14 +3,14 @@ import ConclaveCore
 import RecipeLayouts
 import Synchronization
 
-/// The items of one call that go into one transaction, with those of other calls.
+/// The items of one put, which may share a transaction with concurrent puts of the same session.
 private struct QueuePut: BatchedCall {
-    /// The number of the last item of the transaction, if it is known.
+    /// The sequence number of the transaction's last item, if it is known.
     typealias Answer = Int32?
     static var width: Int { 4 }
     static var awaitsLastAnswer: Bool { true }
 
-    /// The mark and the parents get the access list of the first call.
+    /// Puts share a transaction only if their ACLs match, because the mark and any new parents get the first put's ACL.
     struct Key: Hashable {
         let path: NodeName
         let acl: [ACL]
@@ -29,21 +29,22 @@ private struct QueuePut: BatchedCall {
 }
 
 extension QueueCore {
-    /// The most items, and bytes, of one transaction.
+    /// The maximum number of items in one transaction. `batchBytes` limits their total size.
     static var batchLimit: Int { RecipeLimits.putBatch.value }
     static var batchBytes: Int { RecipeLimits.putBatchBytes.value }
 
-    /// What the names of items begin with that go to this place.
+    /// Returns the name prefix of items that are put at `place`. Throws if the queue's layout cannot express that
+    /// place.
     func prefix(for place: ItemPlace) throws(ZooKeeperError) -> String {
         if let prefix = settings.layout.prefix(for: place) { return prefix }
         throw ZooKeeperError(
             .badArguments, path: settings.path, message: "the layout of this queue has no place \(place)")
     }
 
-    /// Puts items one behind the other, in transactions of at most a hundred.
+    /// Puts items in order, in transactions of at most a hundred.
     ///
-    /// - Parameter rest: loses those that have been put.
-    /// - Returns: whether there was room; in parts only if nobody was to wait and the first parts had room.
+    /// - Parameter rest: the payloads still to put. Each batch is removed from it once that batch is in the queue.
+    /// - Returns: `false` if a non-blocking call found the queue full. Earlier batches stay in the queue.
     func put(
         _ rest: inout ArraySlice<[UInt8]>, prefix: String, _ patience: QueuePatience
     ) async throws(ZooKeeperError) -> Bool {
@@ -67,7 +68,7 @@ extension QueueCore {
             } catch {
                 guard error.code == .badArguments, !(error.underlying is UnknownOutcome) else { throw error }
                 guard creates.count > 1 else { throw refusal(of: rest.first?.count ?? 0, error) }
-                // The servers may take less at once than others do: each item may still fit.
+                // The batch may exceed these servers' request size limit although each item fits, so halve the batch.
                 countLimit = creates.count / 2
                 continue
             }
@@ -88,7 +89,7 @@ extension QueueCore {
         do throws(ZooKeeperError) {
             if try await putIfRoom(creates, insists: !waits, expiry) { return true }
             guard waits else { return false }
-            // One of those who wait watches the queue, the others the one before them.
+            // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
             let place = try await standInLine(putters)
             defer { place.abandon() }
             repeat {
@@ -100,7 +101,7 @@ extension QueueCore {
         }
     }
 
-    /// Puts items in one transaction, once as long as the session lives; `false` if there is no room for them.
+    /// Puts items in one transaction, exactly once as long as the session lives. Returns `false` if there is no room.
     ///
     /// - Parameter insists: see ``QueueProducer/admit(_:limit:at:insists:look:)``.
     private func putIfRoom(
@@ -135,12 +136,13 @@ extension QueueCore {
         throw ZooKeeperError(.cancelled, path: settings.path)
     }
 
-    /// Puts the items of several calls in one transaction; call by call if the servers refuse that.
+    /// Puts the items of several calls in one transaction. If the servers reject it, retries each call separately.
     private func put(_ tickets: [BatchTicket<QueuePut>]) async {
         let padding = QueueRoom.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
         var sent = tickets
         do throws(ZooKeeperError) {
-            // The batch may have waited for others. What has not been sent can go on with the next session.
+            // The session may have ended while this batch waited for earlier ones. Failing before anything is sent lets
+            // the callers retry on the next session.
             try await awaitConnection()
             let results = try await performOnce(padding: padding, isFirst: tickets.contains(where: \.call.isFirst)) {
                 sent = tickets.filter(\.isAwaited)
@@ -159,7 +161,7 @@ extension QueueCore {
         for ticket in tickets where !ticket.isAwaited { ticket.answer(.failure(ZooKeeperError(.cancelled))) }
     }
 
-    /// See ``look()``; through lost connections.
+    /// Reads the `Stat` and pin count of the queue's node, retrying after lost connections.
     func lookSurely() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
         try await makeAttempt().repeating { () async throws(ZooKeeperError) in try await look() }
     }

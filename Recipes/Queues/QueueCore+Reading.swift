@@ -3,21 +3,23 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// An item that was drawn, and may be taken or claimed.
+/// A decoded item from the read-ahead window, which the caller can now try to take or claim.
 struct QueueGot<Item: QueueItem>: Sendable {
     let item: Item
     let candidate: QueueCandidate
-    /// The item's bytes without an envelope.
+    /// The item's bytes, without Curator's envelope.
     let bytes: [UInt8]
 }
 
 /// Reading ahead: what is handed out next, and what is no item.
 extension QueueCore {
-    /// Items to try, read before or now; none if there are none. What cannot be handed out goes to the dead letters.
+    /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
+    /// item is free. Undeliverable items are moved to the dead letters.
     ///
     /// - Parameters:
-    ///   - claims: whether they are to be claimed: whoever claims leaves out what others have.
-    ///   - sighting: what the caller has seen when it waited; it stands for the first listing.
+    ///   - claims: whether the caller will claim the items. If so, the search skips claimed items before it reads them,
+    ///     and the delivery limit applies.
+    ///   - sighting: the listing that ended the caller's wait. The search uses it in place of its first listing.
     func draw(upTo count: Int, claims: Bool, from sighting: QueueSighting? = nil) async throws(ZooKeeperError)
         -> [QueueGot<Item>]
     {
@@ -35,7 +37,8 @@ extension QueueCore {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             if candidates.isEmpty {
                 let (number, hasFound) = try await readAhead(upTo: count, claims: claims, sighting.take())
-                // A search that began before this call may have missed what was put in between.
+                // A search that began before this call may have missed items put since then, so it does not prove the
+                // queue empty.
                 guard hasFound || number <= earlier else { return [] }
             } else {
                 let drawn = try await sort(candidates, claims: claims)
@@ -45,9 +48,9 @@ extension QueueCore {
         }
     }
 
-    /// Searches once for all who wait for it.
+    /// Starts a search for free items, or joins the search in progress, and waits for its result.
     ///
-    /// - Returns: the number of the search, and whether there is anything free.
+    /// - Returns: the serial number of the search, and whether it found a free item.
     private func readAhead(
         upTo count: Int, claims: Bool, _ sighting: QueueSighting?
     ) async throws(ZooKeeperError) -> (Int, Bool) {
@@ -56,7 +59,8 @@ extension QueueCore {
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
             if state.incarnation == nil { state.window.reset() }
-            // Whoever else has come since may rely on a listing that is younger than its call.
+            // Reuse the caller's listing only if no other draw has begun since. Such a draw may share this search, and
+            // needs a listing made after its own start.
             if sighting?.draws == state.draws - 1 { seen = sighting }
             var random = state.random
             let search = state.window.search(for: count, using: &random)
@@ -65,12 +69,12 @@ extension QueueCore {
             return (shared, search, state.incarnation == nil)
         }
         if let search {
-            // Others may share what it brings, so the cancellation of one does not stop it.
+            // The search has its own task, so that cancelling one caller does not stop it for the other callers.
             Task(executorPreference: client.runtime.executor) { [self, seen] in
                 shared.outcome.fire(await run(search, seen, claims: claims, isFirst: isFirst))
             }
         }
-        // Throws only when cancelled.
+        // The wait throws only when the task is cancelled.
         if let outcome = try? await shared.outcome.wait() { return (shared.number, try outcome.get()) }
         state.withLock { state in
             if state.search?.number == shared.number {
@@ -82,13 +86,15 @@ extension QueueCore {
         throw ZooKeeperError(.cancelled, path: settings.path)
     }
 
-    /// Completes a search and tells the window.
+    /// Runs a search, stores its results in the window, and returns whether it found a free item.
     ///
-    /// - Parameter isFirst: whether it is the first of this ``QueueIncarnation``, which is looked at beside the listing.
+    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. It is then read concurrently with the
+    ///   search.
     private func run(
         _ search: QueueSearch, _ sighting: QueueSighting?, claims: Bool, isFirst: Bool
     ) async -> Result<Bool, ZooKeeperError> {
-        // If that fails the search tells why; without it each item is looked at again before it is taken.
+        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
+        // before it is taken.
         async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
         let result: Result<QueueSearch, ZooKeeperError>
         do throws(ZooKeeperError) {
@@ -99,7 +105,8 @@ extension QueueCore {
         let incarnation = await look
         state.withLock { state in
             if let incarnation { state.incarnation = incarnation }
-            // Where later items can come first, what nobody waits for any more is old when somebody does.
+            // In a priority or delay queue a new item can come first, so a result that no caller waits for would be
+            // stale by the next draw.
             let isWanted = settings.ordering == .arrival || state.search?.waiters != 0
             if isWanted, case .success(let search) = result { state.window.learn(search) }
             state.search = nil
@@ -107,7 +114,8 @@ extension QueueCore {
         return result.map { !$0.found.isEmpty }
     }
 
-    /// Reads data, at first of the names that are known, until an item is free; asks for claims only where they matter.
+    /// Reads items until a free one is found, trying cached names before it lists the queue. Lists the claims only when
+    /// they can affect the result.
     private func complete(
         _ start: QueueSearch, _ sighting: QueueSighting?, claims: Bool
     ) async throws(ZooKeeperError) -> QueueSearch {
@@ -123,7 +131,7 @@ extension QueueCore {
                 let names = search.next(now: now)
                 if !names.isEmpty {
                     search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
-                    // What was never handed out is not claimed; the version says so.
+                    // An item with version 0 was never delivered, so it cannot have a claim.
                     guard !knowsClaims, search.found.contains(where: { $0.version != 0 }) else { continue }
                 } else {
                     if search.hasListedAll { break }
@@ -141,16 +149,14 @@ extension QueueCore {
         return search
     }
 
-    // MARK: - What is no item
-
-    /// Keeps what can be handed out: several items of Curator in one node are put apart; what cannot be read, or was handed out as
-    /// often as allowed, is buried.
+    /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item
+    /// that cannot be decoded, or has reached the delivery limit, goes to the dead letters.
     private func sort(_ candidates: [QueueCandidate], claims: Bool) async throws(ZooKeeperError) -> [QueueGot<Item>] {
         let deliveryLimit = claims ? settings.deliveryLimit ?? .max : .max
         var usable: [QueueGot<Item>] = []
         for (place, candidate) in candidates.enumerated() {
             let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
-            // Why others are no items is told by whoever reads the dead letters.
+            // The decoding error is dropped, because a reader of the dead letters can reproduce it from the bytes.
             if contents.count == 1, candidate.version < deliveryLimit, let item = try? Item(queueBytes: contents[0]) {
                 usable.append(QueueGot(item: item, candidate: candidate, bytes: contents[0]))
                 continue

@@ -17,7 +17,8 @@ enum QueuePatience: Sendable {
 
 /// How transactions are run for callers who may leave.
 extension QueueCore {
-    /// Waits for a connection if there is none: as long as nothing has been sent the caller can leave at once.
+    /// Waits for a connection if there is none. Callers do this before they send a transaction, because until then a
+    /// cancellation can take effect at once.
     func awaitConnection() async throws(ZooKeeperError) {
         if Task.isCancelled { throw ZooKeeperError(.cancelled, path: settings.path) }
         let state = client.state
@@ -25,7 +26,7 @@ extension QueueCore {
         try await client.awaitConnection(for: settings.path)
     }
 
-    /// A try does not wait for a connection.
+    /// Returns the deadline of a call. A non-blocking call ends as soon as there is no connection.
     func deadline(_ patience: QueuePatience) -> Deadline {
         switch patience {
         case .once: Deadline(whileConnected: client, path: settings.path)
@@ -33,11 +34,11 @@ extension QueueCore {
         }
     }
 
-    /// Tells a caller who was cancelled whether it was by its deadline.
+    /// Turns `cancelled` into `deadlineExceeded` if the deadline caused the cancellation. Other errors are unchanged.
     func explained(_ error: ZooKeeperError, _ expiry: Expiry) -> ZooKeeperError {
         guard error.code == .cancelled else { return error }
         let code: ZooKeeperError.Code = expiry.isSet ? .deadlineExceeded : .cancelled
-        // Else nobody would learn why what lies there is not handed out.
+        // Name a skipped item in the message, so that the user learns why a non-empty queue delivered nothing.
         let passedOver = state.withLock { $0.window.passedOver }.min()
         return ZooKeeperError(
             code, path: settings.path,

@@ -3,7 +3,8 @@ import ConclaveCore
 import Synchronization
 
 package enum QueueClaiming {
-    /// Whether an item that is too large to be claimed makes the call throw `badArguments`, for a caller that then takes it.
+    /// Whether a claim throws `badArguments` for an item that is too large to claim, instead of skipping it. Set by
+    /// callers that fall back to taking the item.
     @TaskLocal package static var refusesLargeItems = false
 }
 
@@ -27,7 +28,8 @@ extension QueueCore {
         }
     }
 
-    /// Tries to get something, and in between waits in line until there may be something to get.
+    /// Calls `getNow` until it returns a value, waiting in the line of consumers between attempts. If `waits` is false,
+    /// tries only once.
     private func get<Got: Sendable>(
         waits: Bool, _ expiry: Expiry, _ getNow: (QueueSighting?) async throws(ZooKeeperError) -> Got?
     ) async throws(ZooKeeperError) -> Got? {
@@ -40,7 +42,8 @@ extension QueueCore {
                 guard waits else { return nil }
                 if place?.isLive != true { place = try await standInLine(takers) }
                 sighting = try await waitForItem()
-                // Enough for the next in line too: it need not wait until this one has got its own.
+                // There is an item for the next waiter too, so leave the line now and let that waiter proceed in
+                // parallel.
                 if sighting?.hasSeveral == true {
                     place?.abandon()
                     place = nil
@@ -74,7 +77,7 @@ extension QueueCore {
         while true {
             var drawn = try await draw(upTo: 1, claims: true, from: sighting)
             if client.scopes.isClosing {
-                // No body would get the item, and the claim would count as a delivery.
+                // The client is closing, so the item would not be processed, yet a claim would count as a delivery.
                 state.withLock { $0.window.giveBack(drawn.map(\.candidate)) }
                 throw ZooKeeperError.closing(at: settings.path)
             }
@@ -85,16 +88,17 @@ extension QueueCore {
                 }
                 if let zxid { return QueueDelivery(got, claimed: zxid, core: self) }
             } catch {
-                // Another library's item that leaves no room for the claim: it can only be taken.
+                // Another library has put an item so large that the claim exceeds the request size limit. Skip it; it
+                // can only be taken.
                 guard error.code == .badArguments, !QueueClaiming.refusesLargeItems else { throw error }
                 state.withLock { $0.window.passOver(got.candidate) }
             }
         }
     }
 
-    /// Runs a transaction to get items that were drawn.
+    /// Runs a transaction that takes, claims or moves the drawn items, and records the outcome in the window.
     ///
-    /// - Returns: `nil` if somebody else has got one of them first; it is left out then.
+    /// - Returns: `nil` if another client got one of the items first. That item is then removed from `drawn`.
     func settle<R: Sendable>(
         _ drawn: inout [QueueGot<Item>], _ transaction: @escaping @Sendable () async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R? {
@@ -115,15 +119,13 @@ extension QueueCore {
         }
     }
 
-    /// Claims an item that is free.
-    ///
-    /// - Returns: the transaction that made the claim.
+    /// Claims a free item, and returns the zxid that created the claim.
     private func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> Zxid {
         let id = AttemptID(drawnBy: client)
         let path = nodes.claim(candidate.name)
         let operations = nodes.claiming(
             of: candidate, QueueClaim.data(id, identity: settings.identity), acl: settings.acl)
-        // From when it is sent until it is certain that there is no claim of ours.
+        // True from the moment the claim is sent until it is certain that the claim was not created.
         var mayHave = false
         do throws(ZooKeeperError) {
             while true {
@@ -137,7 +139,8 @@ extension QueueCore {
                         }
                         zxid = stat.mzxid
                     }
-                    // Nobody has a claim who cannot know whether the session is still there: it is looked for again.
+                    // Return the claim only while the session is certainly alive. Otherwise reconnect and look for the
+                    // claim again.
                     if let zxid, client.isHolding { return zxid }
                     throw ZooKeeperError(.connectionLoss, path: path)
                 } catch {

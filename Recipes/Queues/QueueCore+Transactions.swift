@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Why a put or take does not go on with the next session.
+/// The underlying error of a put or take that may have been applied, and so must not be retried on the next session.
 struct UnknownOutcome: Error, CustomStringConvertible {
     var description: String { "a transaction without an answer: the outcome is unknown" }
 }
@@ -18,7 +18,8 @@ extension ZooKeeperClient {
         throw .closing(at: path)
     }
 
-    /// The facts of a mark or a claim if it bears the id of this attempt: then its transaction was performed.
+    /// Returns the `Stat` of a mark or claim if this session owns it and it holds the attempt's id, which proves that
+    /// the attempt's transaction was applied. Otherwise returns `nil`.
     func trace(of attempt: AttemptID, at path: String, consistency: ReadConsistency = .sequential)
         async throws(ZooKeeperError) -> Stat?
     {
@@ -34,21 +35,21 @@ extension ZooKeeperClient {
 
 /// Transactions that are performed once, whatever answers are lost.
 extension QueueCore {
-    /// Made only for whoever waits or has lost a connection: most calls need none.
+    /// Creates an ``Attempt`` on demand. Only calls that wait or recover from an error need one.
     func makeAttempt() -> Attempt { Attempt(client, settings.path, settings.acl) }
 
-    /// See ``Attempt/recover(from:)``.
+    /// Reconnects and syncs after a lost connection, and rethrows any other error.
     func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
         try await makeAttempt().recover(from: error)
     }
 
-    /// Performs a transaction, and makes the parents that its new nodes lack.
+    /// Performs a transaction, creating any missing parents of its new nodes.
     ///
     /// - Parameters:
-    ///   - wanted: is evaluated each time that it is sent.
-    ///   - candidates: the items that it concerns.
+    ///   - wanted: the operations, evaluated again each time the transaction is sent.
+    ///   - candidates: the items that the transaction takes, claims or moves.
     ///   - isFirst: whether the queue was found not to exist.
-    /// - Throws: `noNode` for an item whose name is another one's by now; `sequenceExhausted`.
+    /// - Throws: `noNode` if a candidate's name now belongs to a different item; `sequenceExhausted`.
     func perform(
         _ wanted: @autoclosure () -> [WriteOperation], on candidates: [QueueCandidate] = [], isFirst: Bool = false
     ) async throws(ZooKeeperError) -> [OperationResult] {
@@ -69,7 +70,7 @@ extension QueueCore {
                 guard let failed = operations.first(where: { $0.path == error.path }),
                     case .create(let path, _, let mode, _) = failed, let parent = NodePath(path).parent
                 else { throw error }
-                // A counter that has come to its end gives the same number again.
+                // An exhausted sequence counter repeats its last number, so the create collides with an existing node.
                 if error.code == .nodeExists, mode.isSequential {
                     throw ZooKeeperError(.sequenceExhausted, path: parent.text)
                 }
@@ -91,14 +92,17 @@ extension QueueCore {
         }
     }
 
-    /// Performs a transaction once: it also notes the attempt in a mark, which tells after a lost answer whether it was performed.
+    /// Performs a transaction exactly once. The transaction also writes an attempt id to a ``QueueMark`` node, which
+    /// shows after a lost reply whether the transaction was applied.
     ///
     /// - Parameters:
-    ///   - padding: by how much the request is to be longer, see ``QueueRoom``.
-    ///   - taking: the items that it removes. They are put back in the background if the work is cancelled and it was performed.
-    ///   - operations: is asked each time that the transaction is sent.
-    /// - Returns: the results; `nil` if the answer was lost.
-    /// - Throws: with ``UnknownOutcome`` as the cause if it may have been performed and the code does not say so.
+    ///   - padding: the number of bytes to add to the request; see ``QueueRoom``.
+    ///   - taking: the items that the transaction removes. If it was applied but the call is cancelled, they are
+    ///     restored in the background.
+    ///   - operations: called each time the transaction is sent.
+    /// - Returns: the results; `nil` if the transaction was applied but its reply was lost.
+    /// - Throws: an error with ``UnknownOutcome`` as its cause if the transaction may have been applied and the error
+    ///   code does not imply that.
     func performOnce(
         padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
@@ -106,7 +110,7 @@ extension QueueCore {
         defer { repair.map(client.repairs.end) }
         let id = AttemptID(drawnBy: client)
         var mark = marks.take()
-        // From when it is sent until it is certain that it was not performed.
+        // True from the moment the transaction is sent until it is certain that it was not applied.
         var mayBeDone = false
         do throws(ZooKeeperError) {
             while true {
@@ -123,7 +127,8 @@ extension QueueCore {
                     marks.giveBack(mark)
                     return results
                 } catch {
-                    // Only the refusal of the transaction itself says that it was not performed.
+                    // Only a rejection of the transaction proves that it was not applied. A failed read of the mark
+                    // proves nothing.
                     if isSending {
                         mayBeDone = error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver
                     }
@@ -147,15 +152,15 @@ extension QueueCore {
         }
     }
 
-    /// Puts items back in the background if an attempt was performed, and deletes its mark: in one transaction, so that it is
-    /// undone once.
+    /// Deletes an abandoned attempt's mark in the background, and restores the items if the attempt did remove them.
+    /// One transaction does both, so the items are restored only once.
     func undo(
         _ attempt: AttemptID, _ mark: QueueMark, restoring items: [QueueCandidate],
         for repair: PendingRepairs.Repair? = nil
     ) {
         let work: Cleaner.Work = { [self] client throws(ZooKeeperError) in
             guard !items.isEmpty else { return try await client.deleteIfPresent(mark.path) }
-            // Both reads travel together, because the link is probably slow and the client may be closing.
+            // Send both reads in one round trip, because the link is probably slow and the client may be closing.
             var pipeline = Pipeline(client)
             let parent = pipeline.exists(nodes.items)
             await pipeline.send()

@@ -3,21 +3,22 @@ import ConclaveCore
 import RecipeLayouts
 import Synchronization
 
-/// What a waiter has seen when it was woken.
+/// The listing that ended a consumer's wait. The following search reuses it to save a round trip.
 struct QueueSighting: Sendable {
     /// The items that are not claimed.
     let free: QueueHead
-    /// An item whose name was foreseen, and that was read together with the listing.
+    /// An item whose name was predicted, so that its data was read in the same round trip as the listing.
     let first: (name: String, node: NodeData)?
-    /// Whether more than one may be taken now.
+    /// Whether more than one item can be taken now.
     let hasSeveral: Bool
-    /// See ``QueueCore/State/draws``; before the listing.
+    /// The number of calls of `QueueCore.draw` that had begun before the listing was requested.
     let draws: Int
 }
 
 /// Waiting for an item, or for room for one. Only the head of a line looks, so one client is woken per item.
 extension QueueCore {
-    /// A place at the head of a line, taken in the order of arrival.
+    /// Joins a first-in, first-out line of waiters, and returns on reaching its head. Only the head watches the queue,
+    /// so a change wakes one client.
     func standInLine(_ line: Contenders) async throws(ZooKeeperError) -> Hold {
         guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
             preconditionFailure("whoever waits without limit gets a place or an error")
@@ -25,7 +26,7 @@ extension QueueCore {
         return hold
     }
 
-    /// Waits until there is room for so many items.
+    /// Waits until the queue has room for `count` items.
     func waitForRoom(for count: Int) async throws(ZooKeeperError) {
         let attempt = makeAttempt()
         while true {
@@ -37,7 +38,7 @@ extension QueueCore {
                 }
                 let names = try await attempt.watchChildren(of: nodes.items).names
                 let present = names.count { $0 != LastingNode.pinName }
-                // The next count must come to the same result.
+                // Remember the pin, so that the next admission check also leaves it out of the item count.
                 if present < names.count { state.withLock { $0.hasSeenPin = true } }
                 if present + count <= settings.limit ?? .max { return }
                 _ = try await attempt.wait()
@@ -48,20 +49,21 @@ extension QueueCore {
         }
     }
 
-    /// The same by counting: a one-shot watch on the children comes only with all their names.
+    /// Waits until the queue holds at most `most` items. Uses a persistent watch and the child count, because setting a
+    /// one-shot child watch would transfer every name.
     private func wait(
         untilAtMost most: Int, _ watch: PersistentWatch, _ attempt: Attempt
     ) async throws(ZooKeeperError) {
-        // A watch that has ended is made anew by the next call.
+        // If the watch has ended, return; the next call of `waitForRoom` sets a new one.
         while (try? watch.takeUnread()) != nil, try await count() > most {
             watch.whenUnread(attempt.bell)
             _ = try await attempt.wait(upTo: QueueListing.recheck)
         }
     }
 
-    /// Waits until an item is due and not claimed, other than those of no use to this client.
+    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.
     ///
-    /// - Returns: `nil` if only a search can tell.
+    /// - Returns: the listing that shows the item; `nil` if the caller has to search beyond the head of a long queue.
     func waitForItem() async throws(ZooKeeperError) -> QueueSighting? {
         let attempt = makeAttempt()
         var foreseen: String?
@@ -79,11 +81,11 @@ extension QueueCore {
                 if due > 0 { return QueueSighting(free: free, first: look.first, hasSeveral: due > 1, draws: draws) }
                 foreseen = look.nextName
                 try await renewIncarnation()
-                // Not longer than a minute: wall clocks are set now and then.
+                // Sleep for at most a minute, because the wall clock may be adjusted meanwhile.
                 let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
                 let limit = isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
                 _ = try await attempt.wait(upTo: limit)
-                // All of the head is taken, and more follows.
+                // The listed head of the queue has no usable item, but more items follow it.
                 if free.isCut, useful.isEmpty { return nil }
             } catch {
                 try await attempt.recover(from: error)
@@ -91,16 +93,18 @@ extension QueueCore {
         }
     }
 
-    /// What one round trip has shown. Watches see it change.
+    /// The items and claims that a waiting consumer has listed. Watches on them wake the consumer when they change.
     private struct Look {
         let items: QueueHead
         let claimed: Set<NodeName>
         var first: (name: String, node: NodeData)?
-        /// What the next item is called if it is put in this client's layout.
+        /// The name that the next item will get if its producer uses this client's layout.
         var nextName: String?
     }
 
-    /// - Parameter foreseen: the name of an item that may have come, which is read at once.
+    /// Lists and watches the items and the claims in one round trip.
+    ///
+    /// - Parameter foreseen: the predicted name of a new item, whose data is read in the same round trip.
     private func look(_ foreseen: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> Look {
         while true {
             var pipeline = Pipeline(client)
@@ -109,14 +113,15 @@ extension QueueCore {
             let first = foreseen.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
             await pipeline.send()
             guard let (children, change) = try await items.valueIfPresent() else {
-                // Persistent: an empty container would be removed, and numbers would start anew.
+                // The node is persistent, because an empty container would be removed and its sequence numbers would
+                // restart.
                 try await attempt.makeParents(nodes.items, .persistent)
                 continue
             }
             attempt.arm(change, .children)
             var look = Look(
                 items: listing.listed(children.names, with: client), claimed: try await claimed(claims, attempt))
-            // Whatever is wrong with it, the search finds out.
+            // This read is speculative. If it fails, the search reads the item again and handles the error.
             if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
             if settings.ordering == .arrival, let prefix = settings.layout.prefix(for: .atTheEnd) {
                 look.nextName = prefix + ContenderName.digits(of: SequentialName.nextNumber(below: children.stat))
@@ -134,7 +139,8 @@ extension QueueCore {
         return Look(items: items, claimed: try await claimed(claims, attempt))
     }
 
-    /// Without their parent there are no claims, and no item is passed over whose return would have to be seen.
+    /// Returns the names of the claimed items. Keeps the watch only if there are claims, since only the release of a
+    /// claim can free an item.
     private func claimed(
         _ answer: Pending<(children: Children, change: Watch)>, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Set<NodeName> {
@@ -143,7 +149,8 @@ extension QueueCore {
         return Set(names: children.names)
     }
 
-    /// While there is time for it, and not between the item and its take.
+    /// Refreshes an outdated ``QueueIncarnation`` while the consumer is idle, so that the request does not delay the
+    /// next take.
     private func renewIncarnation() async throws(ZooKeeperError) {
         guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
         let new = try await QueueIncarnation(at: nodes.items, client)

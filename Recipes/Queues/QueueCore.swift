@@ -4,24 +4,29 @@ import ConclaveSystem
 import RecipeLayouts
 import Synchronization
 
-/// A search that is under way.
+/// A search for free items that is in progress. Concurrent callers share it.
 struct SharedSearch {
     let number: Int
-    /// Whether it has found anything, for all who wait for it.
+    /// Tells all waiting callers whether the search found a free item.
     let outcome = OneShot<Result<Bool, ZooKeeperError>>()
     var waiters = 0
 }
 
-/// What all forms of queues share: one client's window on the head of the queue, and its marks.
+/// The implementation of the FIFO, priority and delay queues for one session.
+///
+/// A put creates sequential nodes. A take deletes an item, and a claim creates an ephemeral node that reserves the item
+/// for one consumer; ``QueueNodes`` shows the layout. Takes and claims first *draw* candidates from a ``QueueWindow``
+/// of items that were read ahead, and then race other clients with a conditional transaction. Puts and takes also write
+/// a *mark* (``QueueMark``), from which the client learns the outcome after a lost reply.
 final class QueueCore<Item: QueueItem>: Sendable {
     struct State: ~Copyable {
         var window: QueueWindow
-        /// The node of which the window knows; `nil` before the first search.
+        /// Identifies the queue node from which the window was filled; `nil` before the first search.
         var incarnation: QueueIncarnation?
         var search: SharedSearch?
         /// How many calls have asked the window for items.
         var draws = 0
-        /// Whether a listing has shown a pin.
+        /// Whether a listing has shown a pin, a child that is not an item; see ``LastingNode``.
         var hasSeenPin = false
         let random: RuntimeRandom
     }
@@ -50,13 +55,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     var browser: QueueBrowser { QueueBrowser(client: client, nodes: nodes, ordering: settings.ordering) }
 
-    /// What this queue has given up handing out.
+    /// Returns the queue that holds this queue's undeliverable items.
     func deadLetters(with sessions: any SessionSource) -> DistributedQueue<[UInt8]> {
         DistributedQueue<[UInt8]>(
             sessions, at: nodes.dead, deliveries: nil, identity: settings.identity, acl: settings.acl)
     }
 
-    // MARK: - Looking
+    // MARK: - Counting
 
     /// How many items there are, claimed ones included.
     func count() async throws(ZooKeeperError) -> Int {
@@ -64,10 +69,12 @@ final class QueueCore<Item: QueueItem>: Sendable {
         return max(0, Int(queue?.numChildren ?? 0) - pins)
     }
 
-    /// The facts of the queue's node, and whether one of its children is the pin of a value in it; see ``LastingNode``.
+    /// Returns the `Stat` of the queue's node and its number of pins, 0 or 1. A pin is not an item, but a child that
+    /// keeps a value stored in the node from being removed; see ``LastingNode``.
     func look() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
         let queue = try await client.exists(nodes.items)
-        // A node that was never written has a pin only if its first writer did not get to write.
+        // Skip the request for the pin if the node was never written and no listing has shown one. Such a node has a
+        // pin only if a writer stopped between pinning and writing.
         guard let queue, queue.numChildren > 0, queue.version != 0 || state.withLock({ $0.hasSeenPin }) else {
             return (queue, 0)
         }
@@ -76,7 +83,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     }
 }
 
-/// The data of a claim: the id of the attempt, a blank, the identity of the consumer as far as there is room for it.
+/// Encodes the data of a claim node: the attempt id, a space, and the consumer's identity, truncated if it is too long.
 enum QueueClaim {
     static func data(_ attempt: AttemptID, identity: String) -> [UInt8] {
         Array("\(attempt.text) \(identity.prefix(bytes: QueueRoom.identityBytes))".utf8)

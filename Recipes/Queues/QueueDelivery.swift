@@ -5,22 +5,23 @@ import Synchronization
 
 /// An item that a consumer has claimed. The queue keeps it until the consumer finishes with it.
 ///
-/// While it is claimed nobody else gets it. It is free again when it is given back, when this object is dropped, when
-/// the session ends, or when the hold window closes; then others may be working on it already, which ``lost()`` tells.
+/// No other consumer gets the item while it is claimed. The claim ends when the item is given back, this object is
+/// dropped, the session ends, or the hold window closes (the client can no longer be sure that its session is alive).
+/// Another consumer may then be working on the item already; ``lost()`` reports such a loss.
 public final class QueueDelivery<Item: QueueItem>: Sendable {
-    /// What was put.
+    /// The item that the producer put.
     public let item: Item
     /// The name of the item's node, which no other item of the queue has while the queue's node exists.
     public let name: String
-    /// How often it was handed to a consumer, this time included: 1 for the first time.
+    /// How many times the item has been delivered, including this delivery.
     public let count: Int
     package let hold: Hold
     private let core: QueueCore<Item>
     private let candidate: QueueCandidate
     private let bytes: [UInt8]
-    /// The transaction that made the claim.
+    /// The zxid that created the claim.
     private let claimed: Zxid
-    /// Fired when the servers have answered what ends the claim; `nil` while nothing is on its way.
+    /// Fires when the servers have replied to the request that ends the claim; `nil` until that request is started.
     private let settlement = Mutex<OneShot<Void>?>(nil)
 
     init(_ got: QueueGot<Item>, claimed: Zxid, core: QueueCore<Item>) {
@@ -30,7 +31,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         self.core = core
         bytes = got.bytes
         self.claimed = claimed
-        // As the claim has left it: that wrote the data once more.
+        // The claim rewrote the item's data, so the version is one higher than when the item was read.
         candidate = QueueCandidate(
             name: got.candidate.name, data: got.candidate.data, version: got.candidate.version &+ 1)
         // Every claim of an item has the same name; the item's version tells them apart.
@@ -44,41 +45,43 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
 
     deinit { hold.abandon() }
 
-    /// Grows from delivery to delivery: what was written with an older one for the same item can be refused.
+    /// A fencing token that grows with each delivery, so that storage can reject writes from an earlier delivery of the
+    /// item.
     /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
     public var token: FencingToken { hold.token }
 
     /// Whether this consumer still has the item, as far as it can know.
     public var isHeld: Bool { hold.isHeld }
 
-    /// Waits for the end of the claim; `nil` if it was finished or given back.
+    /// Waits until the claim ends and returns why it was lost; `nil` if the item was finished or given back.
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
-    /// Removes the item from the queue, because the work is done. One request.
+    /// Removes the item from the queue, because the work is done. Costs one request.
     ///
-    /// If the answer is lost the removal goes on in the background, until it is done or the session is over.
+    /// If the reply is lost, the removal is retried in the background until it succeeds or the session ends.
     ///
-    /// - Throws: `holdLost` if the item was free for others before: it may be handed out again.
+    /// - Throws: `holdLost` if the claim had already ended; the item may then be delivered again.
     public func finish() async throws(ZooKeeperError) {
         try await end(by: [
             .delete(hold.path, version: nil), .delete(core.nodes.item(candidate.name), version: candidate.version),
         ])
     }
 
-    /// Gives the item back after a pause, during which nobody gets it. If it was handed out as often as the queue
-    /// allows, it goes to the dead letters.
+    /// Gives the item back after a pause, during which no consumer gets it. An item that has reached the delivery limit
+    /// goes to the dead letters.
     ///
-    /// This delivery ends at once. The item is free earlier if this client's session ends.
+    /// This delivery ends at once. The item becomes free earlier if this client's session ends.
     ///
-    /// - Throws: `holdLost` if it was free for others before.
+    /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack(after pause: Duration) async throws(ZooKeeperError) {
         let isLast = core.settings.deliveryLimit.map { count >= $0 } ?? false
         guard pause > .zero, !isLast else { return try await giveBack() }
-        // The claim stays where it is until then.
+        // The claim node stays until the pause is over, which keeps other consumers from the item.
         try hold.releaseKeepingNode()
         let (runtime, path) = (core.client.runtime, hold.path)
         Task.detached(executorPreference: runtime.executor) { [weak client = core.client, claimed] in
-            // Never cancelled. A client that has gone meanwhile has ended its session, and with it the claim.
+            // This task is never cancelled. If the client is deallocated meanwhile, the end of its session removes the
+            // claim.
             try? await runtime.sleep(for: pause)
             client?.cleaner.disown(path, incarnation: claimed)
         }
@@ -87,13 +90,13 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// Gives the item back, so that it is handed out again. If it was handed out as often as the queue allows, it goes
     /// to the dead letters.
     ///
-    /// - Throws: `holdLost` if it was free for others before.
+    /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack() async throws(ZooKeeperError) { try await end(by: givingBack) }
 
-    /// Gives the item back as if it had not been handed out this time, for a consumer that is being stopped. Waits for the
-    /// answer also in a task that is cancelled.
+    /// Gives the item back without counting this delivery, for a consumer that is shutting down. Waits for the reply
+    /// even if the task is cancelled.
     ///
-    /// If the item cannot be made anew as it is, the delivery counts.
+    /// Resetting the count recreates the item's node. If the node cannot be recreated unchanged, the delivery counts.
     package func putBack() async throws(ZooKeeperError) {
         try await core.client.runToEnd { [self] () async throws(ZooKeeperError) in
             try await end { [core, candidate, givingBack] () async throws(ZooKeeperError) in
@@ -107,14 +110,15 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         }
     }
 
-    /// Returns when what ends the claim has been answered, the session is over or the task is cancelled. Whoever closes the client
-    /// before that has the item handed out again.
+    /// Waits until the request that ends the claim has a reply, the session ends or the task is cancelled. Closing the
+    /// client earlier may cause the item to be delivered again.
     package func waitUntilSettled() async {
         guard let settled = settlement.withLock({ $0 }), settled.value == nil else { return }
         _ = await Duty.unless(settled) { for await _ in core.client.states {} }
     }
 
-    /// Ends the claim; after the last delivery it also moves the item to the dead letters.
+    /// The operations that release the claim. After the last allowed delivery they also move the item to the dead
+    /// letters.
     private var givingBack: [WriteOperation] {
         let (item, release) = (core.nodes.item(candidate.name), WriteOperation.delete(hold.path, version: nil))
         guard let limit = core.settings.deliveryLimit, count >= limit else {
@@ -131,7 +135,8 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         try await end { [core] () async throws(ZooKeeperError) in _ = try await core.perform(operations) }
     }
 
-    /// - Parameter work: removes the claim in one transaction. It is repeated in the background while its outcome is unknown.
+    /// Ends the claim by running `work`, which removes the claim node in one transaction. `work` is retried in the
+    /// background while its outcome is unknown.
     private func end(by work: @escaping @Sendable () async throws(ZooKeeperError) -> Void) async throws(ZooKeeperError)
     {
         let (path, first, settled) = (hold.path, OneShot<Void>(), OneShot<Void>())
@@ -139,7 +144,8 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         do {
             try await hold.release(to: "record the outcome of a delivery") { [claimed] client throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
-                    // After a lost answer: if it was done, names and version may be those of a new item by now.
+                    // Before a retry, check that this claim still exists. If the first try was applied, a new item may
+                    // have the same name and version by now.
                     let isRepeated = !first.fire(())
                     if isRepeated { try await client.sync(path) }
                     let isOpen = isRepeated ? try await client.exists(path)?.czxid == claimed : true
@@ -147,7 +153,8 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     settled.fire(())
                 } catch {
                     if !error.code.isWorthReconnecting, error.code != .cancelled { settled.fire(()) }
-                    // Refused: a claim that stayed would keep everybody from an item of this name.
+                    // If the servers rejected the transaction, delete the claim anyway, or it would block any item of
+                    // this name.
                     let isRefused = !error.code.isWorthReconnecting && !error.isOutcomeUnknown && !error.isSessionOver
                     if isRefused { client.cleaner.disown(path, incarnation: claimed) }
                     throw error

@@ -1,19 +1,19 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The node of a queue for as long as it is certainly the same one.
+/// Detects whether a queue's node may have been deleted and recreated since it was read.
 ///
-/// The node may be a container that another recipe has made. The server removes that whenever it is empty, and the next one
-/// numbers its children from zero. A transaction names an item by name and version only, so what was read ahead of the old
-/// node would take the place of a new item.
+/// The node may be a container that another recipe has created. The server removes an empty container, and the
+/// recreated node numbers its children from zero. A transaction identifies an item only by name and version, so taking
+/// an item that was cached from the old node could delete a different, new item.
 struct QueueIncarnation: Sendable {
-    /// The transaction that made the node; `nil` if there was none.
+    /// The zxid that created the queue's node; `nil` if the node did not exist.
     private let created: Zxid?
     private let watch: Watch
-    /// After a reconnection requests can overtake what the watch has to tell.
+    /// Detects reconnections, after which requests can overtake the watch's event.
     private let connection: ConnectionWitness
 
-    /// Looks at the node; one request.
+    /// Reads the node's `Stat` and sets a watch on it, in one request.
     init(at path: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
         connection = ConnectionWitness(of: client)
         let (stat, watch) = try await OptionalWatches(of: client).watchExists(path)
@@ -21,10 +21,11 @@ struct QueueIncarnation: Sendable {
         self.watch = watch
     }
 
-    /// Whether nothing is known to have happened to the node.
+    /// Whether the node is still known to be the same: the watch has not fired and the connection has not been lost.
     var isCurrent: Bool { watch.event == nil && connection.isUnbroken }
 
-    /// Whether no other item can have had this one's name since it was read.
+    /// Returns whether the candidate was created under the current queue node, so that its name cannot have been
+    /// reused.
     func contains(_ candidate: QueueCandidate) -> Bool {
         isCurrent && created.map { $0 <= candidate.created } == true
     }

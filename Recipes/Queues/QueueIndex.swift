@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// Names of a queue's items, the first first.
+/// The names of a queue's first items, in queue order.
 struct QueueHead: Sendable {
     var names: [QueueItemName]
-    /// Whether more follow.
+    /// Whether the queue has more items than `names` holds.
     var isCut = false
 }
 
@@ -13,15 +13,15 @@ extension QueueHead {
     }
 }
 
-/// The names of a queue's items in their order: a listing, and the events since.
+/// The sorted names of a queue's items, built from one listing and kept current by watch events.
 ///
-/// Events may be older than the listing. The last one about a name tells whether it is there.
+/// Events may be older than the listing. The last event for a name decides whether that item exists.
 struct QueueIndex: Sendable {
     private let ordering: QueueOrdering
-    /// The first last: it goes most often.
+    /// The names in reverse queue order, so that removing the head, the most frequent change, is cheap.
     private var reversed: [QueueItemName]
     private let created: Zxid
-    /// The parent's `cversion`, which counts children that come and go, as far as events have shown it.
+    /// The parent's `cversion` (its count of child creations and deletions) as implied by the events applied so far.
     private var changes: Int32
 
     init(_ children: [String], of parent: Stat, ordering: QueueOrdering) {
@@ -36,7 +36,8 @@ struct QueueIndex: Sendable {
         QueueHead(names: reversed.suffix(limit).reversed(), isCut: reversed.count > limit)
     }
 
-    /// Takes the events that came with the listing. A child that has come and gone may be counted in it already.
+    /// Applies the events that arrived while the listing was read. Only the last event for each child is applied,
+    /// because the listing's `cversion` may already count a child that was created and deleted.
     mutating func catchUp(_ events: [(child: String, exists: Bool)]) {
         var seen: Set<NodeName> = []
         for event in events.reversed() where seen.insert(NodeName(event.child)).inserted {
@@ -44,7 +45,7 @@ struct QueueIndex: Sendable {
         }
     }
 
-    /// A child has come or gone.
+    /// Records that a child was created or deleted.
     mutating func learn(_ child: String, exists: Bool) {
         guard let name = QueueItemName(child, ordering: ordering) else { return }
         var (low, high) = (0, reversed.count)
@@ -57,8 +58,9 @@ struct QueueIndex: Sendable {
         changes &+= 1
     }
 
-    /// Whether no event is missing up to these facts of the parent.
+    /// Returns whether the index includes every change that the parent's `Stat` counts.
     ///
-    /// Servers tell nothing of children that the client may not read, and on 3.8 another watch at the path ends a persistent one.
+    /// Events can be missing: servers send none for children that the client may not read, and on Apache ZooKeeper 3.8
+    /// another watch on the same path cancels a persistent watch.
     func covers(_ parent: Stat) -> Bool { parent.czxid == created && changes &- parent.cversion >= 0 }
 }

@@ -1,26 +1,26 @@
 /// A type whose values can be put into a queue.
 ///
-/// Text and bytes are kept as they are; a type that is `Codable` needs only to name this protocol, or to be wrapped in
-/// ``Coded``, and is kept as JSON. Others write the two conversions themselves.
+/// Strings and byte arrays are stored unchanged. A `Codable` type is stored as JSON; it only has to declare the
+/// conformance, or be wrapped in ``Coded``. Other types implement the two conversions themselves.
 public protocol QueueItem: Sendable {
-    /// Reads an item from a node's data; throws what is wrong with it.
+    /// Decodes an item from a node's data, and throws if the data is invalid.
     init(queueBytes bytes: [UInt8]) throws
 
-    /// The item as a node's data; at most the server's frame limit, 1 MiB unless configured otherwise.
+    /// Encodes the item as a node's data. The result must fit the server's frame limit, which is 1 MiB by default.
     func queueBytes() throws -> [UInt8]
 }
 
-/// Data in a queue that is not an item of the wanted type.
+/// The error for data in a queue that cannot be decoded as the expected item type.
 public struct InvalidQueueItem: Error, Hashable, Sendable, CustomStringConvertible {
-    /// A sentence for people, without the data itself.
+    /// A human-readable explanation that does not quote the data.
     public let description: String
 
-    /// Takes the sentence.
+    /// Creates an error with the given explanation.
     public init(_ description: String) { self.description = description }
 }
 
 extension QueueItem where Self: Codable {
-    /// Reads JSON.
+    /// Decodes the item from JSON.
     public init(queueBytes bytes: [UInt8]) throws { self = try ValueCoding.json.value(bytes) }
 
     /// The item as JSON, keys sorted so that equal items give equal bytes.
@@ -28,7 +28,7 @@ extension QueueItem where Self: Codable {
 }
 
 extension String: QueueItem {
-    /// Reads UTF-8.
+    /// Decodes the string from UTF-8.
     public init(queueBytes bytes: [UInt8]) throws {
         guard let text = String(validating: bytes, as: UTF8.self) else { throw InvalidQueueItem("not UTF-8") }
         self = text

@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The name of a node that is an item of a queue, taken apart.
+/// The parsed name of a queue item's node.
 ///
 /// ```
 /// qn-0000000042                    ours and Apache ZooKeeper's
@@ -11,15 +11,15 @@ import RecipeLayouts
 /// entry-100-0000000046             kazoo's with priority 100
 /// ```
 ///
-/// All numbers come from the one counter of the parent, so they order items across layouts.
+/// All sequence numbers come from the parent's counter, so they order items across layouts.
 package struct QueueItemName: Hashable, Sendable {
     /// The whole name, without the path.
     package let text: String
-    /// What orders before the number does: the priority or the moment; 0 in queues that know neither.
+    /// The primary sort key: the priority or the due time, or 0 in a FIFO queue.
     package let rank: Int64
     package let sequence: Int32
 
-    /// Reads a child's name; `nil` if it is not that of an item.
+    /// Parses a child's name; returns `nil` if the child is not an item.
     package init?(_ text: String, ordering: QueueOrdering) {
         guard let name = SequentialName(Array(text.utf8)[...]), let sequence = Int32(exactly: name.number),
             let place = QueueMarks.place(name.prefix)
@@ -34,13 +34,14 @@ package struct QueueItemName: Hashable, Sendable {
             }
     }
 
-    /// The last number up to which items are put: a million below the end of the parent's counter.
+    /// The highest sequence number at which puts are accepted, a million below the maximum of the parent's counter.
     package static var lastSequence: Int32 { ContenderName.lastSequence }
 
 }
 
 extension QueueItemName: Comparable {
-    /// Orders by rank, then by number; equal numbers (possible only for nodes made without the counter) by name.
+    /// Orders by rank, then by sequence number, then by name. Sequence numbers tie only for nodes that were not created
+    /// as sequential.
     package static func < (left: QueueItemName, right: QueueItemName) -> Bool {
         if left.rank != right.rank { return left.rank < right.rank }
         return left.sequence != right.sequence ? left.sequence < right.sequence : left.text < right.text

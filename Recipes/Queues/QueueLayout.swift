@@ -1,21 +1,22 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// How the nodes of new items are named, and how they contain the item. Items of all three layouts are taken.
+/// How a producer names and encodes the nodes of new items. Consumers accept items of all three layouts.
 public enum QueueLayout: Hashable, Sendable, CaseIterable {
-    /// `qn-<n>`, the item as it is: the layout of the queue that comes with Apache ZooKeeper.
+    /// The layout of Apache ZooKeeper's queue recipe: nodes are named `qn-<n>` and hold the item's bytes unchanged.
     case zooKeeper
-    /// `queue-<n>`, the item in Curator's envelope: the layout of Curator's `DistributedQueue`, `DistributedPriorityQueue`
-    /// and `DistributedDelayQueue`.
+    /// `queue-<n>`, the item in Curator's envelope: the layout of Curator's `DistributedQueue`,
+    /// `DistributedPriorityQueue` and `DistributedDelayQueue`.
     case curator
-    /// `entry-<priority>-<n>`, the item as it is: the layout of kazoo's `Queue`. Priorities from 0 to 999; 100 in queues
-    /// without priorities.
+    /// The layout of kazoo's `Queue`: nodes are named `entry-<priority>-<n>` and hold the item's bytes unchanged.
+    /// Priorities range from 0 to 999, and a FIFO queue uses 100.
     case kazoo
 
-    /// What stands before the number that the server appends; `nil` if the layout cannot express the place.
+    /// Returns the part of an item's name before the sequence number; `nil` if the layout cannot express the priority
+    /// or due time in `place`.
     package func prefix(for place: ItemPlace) -> String? { nodes.prefix(for: place) }
 
-    /// An item as a node's data.
+    /// Returns the node data that stores an item in this layout.
     package func data(for item: [UInt8]) -> [UInt8] { nodes.data(for: item) }
 
     private var nodes: ItemLayout {
@@ -27,12 +28,12 @@ public enum QueueLayout: Hashable, Sendable, CaseIterable {
     }
 }
 
-/// What decides who is first.
+/// The order in which a queue delivers its items.
 package enum QueueOrdering: Hashable, Sendable {
-    /// The number alone.
+    /// Items are ordered by sequence number.
     case arrival
-    /// The priority, then the number.
+    /// Items are ordered by priority, then by sequence number.
     case priority
-    /// The moment from which an item may be taken, then the number.
+    /// Items are ordered by due time, then by sequence number.
     case due
 }

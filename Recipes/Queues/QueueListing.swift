@@ -2,10 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Where one queue object gets the names of the items from.
+/// Provides the current names of a queue's items.
 ///
-/// In a priority or delay queue any new item may be the first, so each take needs all names as they are now. Of a long one they are
-/// listed once and kept in a ``QueueIndex``. A persistent watch brings the changes, and the parent's `Stat` proves that none is missing.
+/// In a priority or delay queue any new item may come first, so each take needs all current names. A long queue is
+/// listed once and cached in a ``QueueIndex``. A persistent watch delivers the changes, and the parent's `Stat` proves
+/// that no change is missing.
 final class QueueListing: Sendable {
     private struct Kept {
         let watch: PersistentWatch
@@ -18,7 +19,8 @@ final class QueueListing: Sendable {
         var kept: Kept?
     }
 
-    /// How often a waiter looks whether its persistent watch has missed something; see ``QueueIndex/covers(_:)``.
+    /// The interval at which a waiter checks whether its persistent watch has missed an event; see
+    /// ``QueueIndex/covers(_:)``.
     static let recheck = Duration.seconds(1)
 
     private let path: String
@@ -30,12 +32,12 @@ final class QueueListing: Sendable {
         self.ordering = ordering
     }
 
-    /// Whether names come from the index.
+    /// Whether the queue is long enough for its names to come from the cached index.
     var isLong: Bool { state.withLock { $0.isLong } }
 
-    /// The items as they are now; none if there is no queue.
+    /// Returns the current item names, which are empty if the queue does not exist.
     ///
-    /// - Parameter all: whether the head of a long queue is not enough.
+    /// - Parameter all: whether to return every name of a long queue instead of only its head.
     func names(all: Bool, with client: ZooKeeperClient) async throws(ZooKeeperError) -> QueueHead {
         let limit = all ? .max : 2 * RecipeLimits.spread.value
         if state.withLock({ $0.kept != nil }), let parent = try await client.exists(path),
@@ -59,16 +61,16 @@ final class QueueListing: Sendable {
             forget()
             return QueueHead(children.names, ordering: ordering)
         }
-        // A watch that has ended is found at the next look.
+        // If the watch has ended, the next call notices that and sets a new one.
         let early = (try? changes(of: watch)) ?? []
         var index = QueueIndex(children.names, of: children.stat, ordering: ordering)
         index.catchUp(early)
-        // What is replaced is dropped outside of the lock.
+        // Return the old value from the closure, so that it is released outside the lock.
         _ = state.withLock { exchange(&$0.kept, with: Kept(watch: watch, connection: connection, index: index)) }
         return index.head(upTo: limit)
     }
 
-    /// Takes a listing that somebody else has asked for.
+    /// Parses a plain listing of the children, and decides from its length whether later calls use the index.
     func listed(_ children: [String], with client: ZooKeeperClient) -> QueueHead {
         let isLong =
             ordering != .arrival && children.count > RecipeLimits.longListing.value
@@ -77,7 +79,7 @@ final class QueueListing: Sendable {
         return QueueHead(children, ordering: ordering)
     }
 
-    /// Calls the observer when there is news since the last ``names(all:with:)``; on any thread.
+    /// Calls the observer, on any thread, once the items may have changed since the last ``names(all:with:)``.
     func whenChanged(_ observer: @escaping @Sendable () -> Void) {
         guard let watch = state.withLock({ $0.kept?.watch }) else { return observer() }
         watch.whenUnread(observer)
@@ -86,7 +88,8 @@ final class QueueListing: Sendable {
     private func keptHead(upTo limit: Int, _ parent: Stat, _ connection: UInt32) -> QueueHead? {
         let (head, _) = state.withLock { state -> (QueueHead?, Kept?) in
             guard var kept = state.kept.take() else { return (nil, nil) }
-            // A watch that has ended is made anew.
+            // Drop the index if the connection has changed or the watch has ended. The caller then rebuilds index and
+            // watch.
             guard kept.connection == connection, let events = try? changes(of: kept.watch) else { return (nil, kept) }
             for event in events { kept.index.learn(event.child, exists: event.exists) }
             guard kept.index.covers(parent) else { return (nil, kept) }
@@ -97,7 +100,7 @@ final class QueueListing: Sendable {
         return head
     }
 
-    /// The children that have come and gone since the last call.
+    /// Returns the creations and deletions of children that the watch has reported since the last call.
     private func changes(of watch: PersistentWatch) throws(ZooKeeperError) -> [(child: String, exists: Bool)] {
         try watch.takeUnread().filter {
             [.created, .deleted].contains($0.kind) && NodePath($0.path).parent == NodePath(path)

@@ -2,9 +2,10 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// The node in which a client notes its last put or take, in the same transaction.
+/// An ephemeral node to which a put or take writes its attempt id, as part of the same transaction.
 ///
-/// One is used by one transaction at a time: what it says after a lost answer is then about that one.
+/// After a lost reply, the client reads the mark to learn whether the transaction was applied. A mark therefore serves
+/// one transaction at a time.
 package struct QueueMark: Hashable, Sendable {
     package let path: String
     package var exists: Bool
@@ -14,9 +15,9 @@ package struct QueueMark: Hashable, Sendable {
         self.exists = exists
     }
 
-    /// Notes an attempt.
+    /// Returns the operation that stores the attempt's id in the mark.
     ///
-    /// - Parameter padding: so many zeros behind it, see ``QueueRoom``.
+    /// - Parameter padding: the number of zero bytes to append to the id; see ``QueueRoom``.
     package func write(_ attempt: AttemptID, padding: Int = 0, acl: [ACL]) -> WriteOperation {
         let data = Array(attempt.text.utf8) + [UInt8](repeating: 0, count: padding)
         return exists
@@ -38,7 +39,7 @@ final class QueueMarkPool: Sendable {
     }
 
     deinit {
-        // The session may live on for long; its other queues have marks of their own.
+        // Delete the marks now, because the session may live much longer and its other queues do not reuse them.
         for mark in state.withLock({ $0.free }) { delete(mark) }
     }
 

@@ -4,17 +4,17 @@ import RecipeLayouts
 /// The nodes of a queue.
 ///
 /// ```
-/// jobs                     persistent: numbering must not start anew
+/// jobs                     persistent, so that sequence numbers never restart
 /// ├─ qn-0000000041         an item; its version counts how often it was handed to a consumer
 /// └─ qn-0000000042
-/// jobs-state               what takes part in the queue and is no item: other libraries take every child for one
+/// jobs-state               kept apart from the items, because other libraries treat every child as an item
 /// ├─ claims
-/// │  └─ qn-0000000041      ephemeral: the item is with a consumer, whose id and identity are the data
+/// │  └─ qn-0000000041      ephemeral: a consumer has the item; holds the attempt id and the consumer's identity
 /// ├─ marks
-/// │  └─ 1f0e…              ephemeral: the last put or take of a client, so that it knows what a lost answer said
-/// ├─ takers                the line of those who wait for an item, as a lock's
-/// └─ putters               the line of those who wait for room, as a lock's
-/// jobs-dead                a queue of the same form: what was handed out too often or could not be read
+/// │  └─ 1f0e…              ephemeral: the id of a client's last put or take, which it reads after a lost reply
+/// ├─ takers                a lock that orders the consumers waiting for an item
+/// └─ putters               a lock that orders the producers waiting for room
+/// jobs-dead                a queue of the items that were delivered too often or could not be decoded
 /// ```
 package struct QueueNodes: Hashable, Sendable {
     /// The parent of the items.

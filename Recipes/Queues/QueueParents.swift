@@ -1,13 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The parents that a transaction of a queue creates nodes below: a ``ParentGuess`` for each one that may be missing.
+/// Creates the parents that a queue transaction needs. Each parent that may be missing has a ``ParentGuess``, which
+/// creates it speculatively in the same round trip.
 struct QueueParents {
     private let client: ZooKeeperClient
     private let acl: [ACL]
     private var guesses: [(path: String, guess: ParentGuess)] = []
 
-    /// Marks and claims lie in containers, which come and go. The queue's own node stays.
+    /// Prepares the parents of marks and claims, which are containers and may have been removed. The queue's own node
+    /// is persistent, so it is created only if it is known to be missing.
     ///
     /// - Parameter areMissing: whether the queue was found not to exist.
     init(
@@ -34,7 +36,7 @@ struct QueueParents {
         for place in guesses.indices { guesses[place].guess.found() }
     }
 
-    /// The transaction has not found this parent.
+    /// Handles a transaction that failed because the parent at `path` is missing, so that the retry finds that parent.
     mutating func missed(_ path: String, isNumbered: Bool, _ attempt: Attempt) async throws(ZooKeeperError) {
         guard let place = guesses.firstIndex(where: { $0.path.isSameNode(as: path) }) else {
             return add(path, isNumbered: isNumbered)
@@ -42,7 +44,8 @@ struct QueueParents {
         try await guesses[place].guess.missed(attempt)
     }
 
-    /// Persistent where nodes are numbered: an empty container would be removed, and numbers would start anew.
+    /// Schedules the creation of a missing parent. A parent of sequential nodes is persistent, because an empty
+    /// container would be removed and its sequence numbers would restart.
     private mutating func add(_ path: String, isNumbered: Bool) {
         let mode: CreateMode = isNumbered ? .persistent : .container
         guesses.append((path, ParentGuess(path, of: client, mode: mode, acl: acl, isMissing: true)))

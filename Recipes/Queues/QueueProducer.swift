@@ -3,14 +3,15 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// One client as the producer of one queue: what all its tasks and queue objects for that path share.
+/// The admission control for one session's puts to one queue, shared by all tasks and queue objects that use that path.
 final class QueueProducer: Sendable {
     private struct State {
         var admission = QueueAdmission()
         var waiting: [(untilFinished: Int, signal: OneShot<Void>)] = []
     }
 
-    /// The producers of one session. They outlive the objects that use them, for those may be made for each put.
+    /// The producers of one session, by path. They outlive queue objects, because a program may create a queue object
+    /// for each put.
     final class Table: SessionLocal {
         private let byPath = Mutex<[NodeName: QueueProducer]>([:])
 
@@ -29,12 +30,14 @@ final class QueueProducer: Sendable {
 
     private let state = Mutex(State())
 
-    /// Admits items, for which ``finish(_:sequence:)`` has to be called then; `false` if there is no room.
+    /// Reserves room for `count` items, or returns `false` if there is none. After success the caller must call
+    /// ``finish(_:sequence:)``.
     ///
     /// - Parameters:
-    ///   - insists: whether to wait for other puts of this client if the answer depends on them; else there is no room then.
-    ///   - look: asks for the facts of the queue's node.
-    /// - Throws: `sequenceExhausted`, `cancelled`, or what the look throws.
+    ///   - insists: whether to wait for this client's other puts when the result depends on them, instead of returning
+    ///     `false`.
+    ///   - look: reads the `Stat` of the queue's node and the number of its children that are not items.
+    /// - Throws: `sequenceExhausted`, `cancelled`, or the error from reading the `Stat`.
     func admit(
         _ count: Int, limit: Int?, at path: String, insists: Bool,
         look: () async throws(ZooKeeperError) -> (queue: Stat?, pins: Int)
@@ -50,7 +53,7 @@ final class QueueProducer: Sendable {
             case .exhausted: throw ZooKeeperError(.sequenceExhausted, path: path)
             case .uncertain(let finished):
                 guard insists else { return false }
-                // Throws only when cancelled.
+                // The wait throws only when the task is cancelled.
                 guard (try? await signal(whenFinished: finished).wait()) != nil else {
                     throw ZooKeeperError(.cancelled, path: path)
                 }
@@ -59,7 +62,7 @@ final class QueueProducer: Sendable {
         return true
     }
 
-    /// See ``QueueAdmission/finish(_:sequence:)``.
+    /// Records that the put of `count` admitted items has completed, and wakes the puts that were waiting for it.
     func finish(_ count: Int, sequence: Int32?) {
         let due = state.withLock { state in
             state.admission.finish(count, sequence: sequence)

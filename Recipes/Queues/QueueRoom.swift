@@ -1,24 +1,24 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The room that an item leaves for what is done with it later.
+/// Pads the put of a large item, so that any item that can be put can also be claimed and moved later.
 ///
-/// Whoever claims an item writes its data again, and so does whoever moves it to the dead letters or back; around the data
-/// stand more and longer paths then, the consumer's identity and a second access list. The servers' limit of a request is
-/// not known here. So the request that puts a large item is made as long as the longest of the later ones, with zeros in
-/// the client's mark: what can be put can be handed out, whatever the limit.
+/// Claiming an item rewrites its data, and so does moving it to or from the dead letters. Those requests are larger
+/// than the put: they carry more and longer paths, the consumer's identity and a second ACL. The client does not know
+/// the servers' request size limit. So the put appends zeros to its ``QueueMark`` until it is as large as the largest
+/// later request.
 enum QueueRoom {
-    /// Shorter items are put as they are: no server has a limit so low that it would matter.
+    /// Items below this size get no padding, because no server has a request size limit low enough to affect them.
     static var largeItemBytes: Int { RecipeLimits.largeItem.value }
 
-    /// The longest identity that a claim carries; what is longer is cut.
+    /// The maximum size of the consumer's identity in a claim. A longer identity is truncated.
     static var identityBytes: Int { RecipeLimits.consumerIdentity.value }
 
-    /// What the mark has to be filled up with.
+    /// Returns the number of zero bytes to append to the mark.
     ///
     /// - Parameters:
-    ///   - creates: the items.
-    ///   - rootBytes: the length of the client's chroot, which stands before every path.
+    ///   - creates: the operations that create the items.
+    ///   - rootBytes: the length of the client's chroot, which prefixes every path.
     static func padding(for creates: [WriteOperation], rootBytes: Int) -> Int {
         var largest = 0
         var around = 0
@@ -30,7 +30,8 @@ enum QueueRoom {
         return largest < largeItemBytes ? 0 : around + identityBytes + fixedBytes
     }
 
-    /// The names of the queue's own nodes, the numbers and lengths of the operations, an envelope.
+    /// An allowance for the names of the queue's helper nodes, the operations' headers and length fields, and Curator's
+    /// envelope.
     private static var fixedBytes: Int { 512 }
 
     private static func bytes(of acl: [ACL]) -> Int {

@@ -1,25 +1,27 @@
 import ConclaveClient
 import ConclaveCore
 
-/// A search for free items at the head of a queue: which to read next, and what has been found.
+/// The state of a search for free items at the head of a queue: the names to read next, and the items found.
 ///
-/// It begins with the names that a client knows from an earlier listing. If none of those is free the queue is listed, once.
+/// The search begins with names cached from an earlier listing. If none of those items is free, the queue is listed
+/// once.
 package struct QueueSearch: Sendable {
-    /// Names that are known and have not been looked at, in order.
+    /// The known names whose items have not been read yet, in queue order.
     package private(set) var names: [QueueItemName]
     /// How many items to read at a time.
     package let size: Int
-    /// How many of the first ones to pass over, among those that are equal in rank.
+    /// How many items to skip at the head, so that concurrent consumers try different items. Only items of equal rank
+    /// are skipped.
     package let offset: Int
-    /// Names not to be read.
+    /// The names of items that the search must not read.
     package let excluded: Set<NodeName>
     private let ordering: QueueOrdering
     package private(set) var hasListed = false
-    /// Whether that was more than the head of a long queue.
+    /// Whether the last listing covered the whole queue, and not only the head of a long one.
     private(set) var hasListedAll = false
-    /// Free items.
+    /// The free items found so far.
     package private(set) var found: [QueueCandidate] = []
-    /// Names that were looked at and had no data: gone, or not to be read by this client.
+    /// The names whose read returned nothing, because the item is gone or this client may not read it.
     package private(set) var unusable: Set<NodeName> = []
 
     package init(
@@ -32,7 +34,7 @@ package struct QueueSearch: Sendable {
         self.ordering = ordering
     }
 
-    /// Takes the children of the queue.
+    /// Replaces the known names with a new listing of the queue's children.
     package mutating func list(_ children: [String]) { list(QueueHead(children, ordering: ordering)) }
 
     mutating func list(_ head: QueueHead) {
@@ -40,16 +42,17 @@ package struct QueueSearch: Sendable {
         names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
     }
 
-    /// Takes an item that was read together with the listing, if it is the first.
+    /// Records an item that was read together with the listing, provided that it is at the head of the queue.
     mutating func learnFirst(_ item: (name: String, node: NodeData)?) {
         guard let item, let first = names.first, first.text == item.name else { return }
         learn([item.node], at: [names.removeFirst()])
     }
 
-    /// Chooses names to read: from the head, or so far from it as it was planned, but never past those that are equal in rank.
+    /// Removes and returns the next names to read, starting up to `offset` items from the head. Only items with the
+    /// first item's priority, or items that are due, are eligible.
     ///
-    /// - Parameter now: wall time in milliseconds, for items that are due later.
-    /// - Returns: none if none are known that may be taken.
+    /// - Parameter now: the wall time in milliseconds, which decides which items are due.
+    /// - Returns: an empty array if no known item is eligible.
     package mutating func next(now: Int64) -> [QueueItemName] {
         guard let first = names.first else { return [] }
         let equalCount =
@@ -64,7 +67,7 @@ package struct QueueSearch: Sendable {
         return Array(names[chunk])
     }
 
-    /// Takes what was read at the names that were chosen.
+    /// Records the results of reading the `chosen` items.
     package mutating func learn(_ nodes: [NodeData?], at chosen: [QueueItemName]) {
         for (name, node) in zip(chosen, nodes) {
             if let node {
@@ -76,7 +79,7 @@ package struct QueueSearch: Sendable {
         }
     }
 
-    /// Leaves out what consumers have.
+    /// Drops the items that consumers have claimed.
     package mutating func leaveOut(_ claimed: Set<NodeName>) {
         names.removeAll { claimed.contains($0.text) }
         found.removeAll { claimed.contains($0.name.text) }

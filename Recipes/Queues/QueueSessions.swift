@@ -4,7 +4,8 @@ import ConclaveSystem
 import RecipeLayouts
 import Synchronization
 
-/// The core of a queue on the present session: marks, claims and the window on the head belong to one.
+/// Runs a queue's calls across sessions. Marks, claims and read-ahead state belong to one session, so each new session
+/// gets a new ``QueueCore``.
 final class QueueSessions<Item: QueueItem>: Sendable {
     private let sessions: any SessionSource
     private let settings: QueueSettings
@@ -22,25 +23,25 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         guard known.client !== client else { return known }
         let new = QueueCore<Item>(client, settings)
         return present.withLock { core in
-            // Another task may have been faster.
+            // Another task may have installed a core for this session already.
             if core.client !== client { core = new }
             return core
         }
     }
 
-    /// Asks for something that may be asked twice.
+    /// Runs a query that is safe to retry.
     func ask<R>(
         _ question: (QueueCore<Item>) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         try await sessions.ask { _ throws(ZooKeeperError) in try await question(core) }
     }
 
-    /// What the queue has given up handing out.
+    /// The queue that holds this queue's undeliverable items.
     var deadLetters: DistributedQueue<[UInt8]> { core.deadLetters(with: sessions) }
 
     // MARK: - Calls that wait
 
-    /// Puts items one behind the other, and waits for room.
+    /// Puts items in order, waiting while the queue is full.
     func put(_ items: [Item], at place: ItemPlace, timeout: Duration?) async throws {
         let prefix = try core.prefix(for: place)
         var rest = try payloads(of: items)
@@ -49,26 +50,26 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         }
     }
 
-    /// Puts an item if there is room, and returns whether there was.
+    /// Puts an item unless the queue is full, and returns whether the item was put.
     func tryPut(_ item: Item, at place: ItemPlace) async throws -> Bool {
         let core = core
         var rest = try payloads(of: [item])
         return try await core.put(&rest, prefix: try core.prefix(for: place), .once)
     }
 
-    /// Takes at least one item, for which it waits, and at most `count`.
+    /// Takes up to `count` items, waiting until there is at least one.
     func take(upTo count: Int, timeout: Duration?) async throws(ZooKeeperError) -> [Item] {
         try await run(timeout: timeout) { core, patience throws(ZooKeeperError) in
             try await core.take(upTo: count, patience)
         }
     }
 
-    /// Takes the first item, for which it waits.
+    /// Takes the first item, waiting while there is none.
     func takeFirst(timeout: Duration?) async throws(ZooKeeperError) -> Item {
         try await take(upTo: 1, timeout: timeout)[0]
     }
 
-    /// Claims the first free item; a claim that was under way when a session was lost has gone with it.
+    /// Claims the first free item. Retrying on the next session is safe, because a claim disappears with its session.
     func claimFirst(timeout: Duration?) async throws(ZooKeeperError) -> QueueDelivery<Item> {
         try await run(timeout: timeout) { core, patience throws(ZooKeeperError) in try await core.claim(patience) }
     }
@@ -83,7 +84,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         }
     }
 
-    /// Hands items to the body, so many at a time.
+    /// Hands items to the body, up to `concurrency` at a time.
     func consume(
         concurrency: Int, pauses: RetryPauses, onFailure: QueueConsumer<Item>.Listener?,
         until end: (@Sendable () async throws -> Void)?,
@@ -95,7 +96,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         }
     }
 
-    /// Consumes on one session after the other.
+    /// Runs `consume`, and runs it again on the next session whenever a session is lost.
     private func serve(
         until end: (@Sendable () async throws -> Void)?,
         _ consume: (QueueCore<Item>, _ closing: OneShot<Void>?) async throws(ZooKeeperError) -> Void
@@ -112,11 +113,11 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         }
     }
 
-    /// Makes a call on one session after the other, unless it may have changed something with one that was lost.
+    /// Runs a call, and retries it on the next session after a session loss unless its outcome is unknown.
     ///
     /// - Parameters:
-    ///   - timeout: zero tries once.
-    ///   - call: returns `nil` if it has tried in vain.
+    ///   - timeout: how long to wait. Zero makes one non-blocking attempt.
+    ///   - call: returns `nil` if a non-blocking attempt found no item or no room.
     private func run<R>(
         timeout: Duration?, _ call: (QueueCore<Item>, QueuePatience) async throws(ZooKeeperError) -> R?
     ) async throws(ZooKeeperError) -> R {

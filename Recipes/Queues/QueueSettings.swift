@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What a queue is like; the same for all its users, except for identity and access.
+/// The configuration of a queue. All clients of a queue use the same values, except for `identity` and `acl`.
 struct QueueSettings: Sendable {
     let path: String
     let ordering: QueueOrdering

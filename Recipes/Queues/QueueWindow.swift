@@ -1,45 +1,47 @@
 import ConclaveCore
 
-/// What one client knows of the head of a queue: names that were listed, items that were read.
+/// One client's read-ahead cache for the head of a queue: the names that it has listed and the items that it has read.
 ///
-/// It decides how far ahead is read and how far from the head a client begins. As long as nobody else takes, that is at
-/// the head: first in, first out. Every race lost doubles the stretch in which the next read begins, so that many
-/// clients spread out instead of all trying for the same item; wins narrow it again.
+/// The window decides how many items to read ahead, and how far from the head to start. A lone consumer starts at the
+/// head, which gives FIFO order. Every lost race doubles the range from which the next start is picked at random, so
+/// that many consumers spread out instead of competing for the same item. Wins narrow the range again.
 package struct QueueWindow: Sendable {
     package static var spreadLimit: Int { RecipeLimits.spread.value }
     package static var chunkLimit: Int { RecipeLimits.readAhead.value }
-    /// How much is read ahead at most, if items are as large as the last ones.
+    /// The maximum number of bytes to read ahead, estimated from the sizes of the items read last.
     package static var readAheadBytes: Int { RecipeLimits.readAheadBytes.value }
 
-    /// How many names of a listing of so many are kept: an item that is given back is seen after at most so many others.
+    /// Returns how many names to cache from a listing of `count` items. An item that a consumer gives back is noticed
+    /// after at most that many others.
     ///
-    /// In proportion to the queue, so that taking all of a long one lists it a few dozen times, whatever its length.
+    /// The limit grows with the queue, so that draining a long queue lists it a few dozen times, whatever its length.
     package static func nameLimit(of count: Int) -> Int { max(RecipeLimits.keptNames.value, count / 8) }
 
     private let ordering: QueueOrdering
     private var names: [QueueItemName] = []
     private var candidates: ArraySlice<QueueCandidate> = []
-    /// Drawn and not settled.
+    /// The items that `draw` has returned and whose take or claim has no outcome yet.
     private var inFlight: Set<NodeName> = []
-    /// Items that this client cannot get; they stay in flight, so that they are not read again.
+    /// The items that this client cannot get. They stay in `inFlight`, so that they are not read again.
     package private(set) var passedOver: Set<NodeName> = []
-    /// Items of which the last search that was in vain could read nothing.
+    /// The items that were missing or unreadable in the last search that found nothing.
     private var unusable: Set<NodeName> = []
     private var chunk = 4
     private var wins = 0
-    /// The largest item of the last read; `nil` before the first.
+    /// The size of the largest item in the last read; `nil` before the first read.
     private var itemBytes: Int?
     package private(set) var spread = 1
-    /// How many searches have begun. One is under way at a time.
+    /// How many searches have begun. Only one runs at a time.
     package private(set) var searches = 0
-    /// The number of the search that has brought the candidates.
+    /// The serial number of the search that found the current candidates.
     private var origin = 0
 
     package init(ordering: QueueOrdering) { self.ordering = ordering }
 
-    /// Items to try now; they are in flight until they are settled.
+    /// Returns up to `count` cached items to try, and marks them as in flight until their outcome is recorded.
     ///
-    /// - Parameter searches: how many had begun when the caller came. With priorities those may have missed who is first.
+    /// - Parameter searches: how many searches had begun when the caller's take began. A priority queue ignores their
+    ///   results, because they may have missed a more urgent item.
     package mutating func draw(upTo count: Int, after searches: Int = -1) -> [QueueCandidate] {
         guard ordering != .priority || origin > searches else { return [] }
         let drawn = Array(candidates.prefix(max(0, count)))
@@ -48,7 +50,7 @@ package struct QueueWindow: Sendable {
         return drawn
     }
 
-    /// The next search. The names known are handed over to it.
+    /// Starts the next search, and moves the cached names into it.
     ///
     /// - Parameter count: how many items are wanted now.
     package mutating func search(
@@ -56,7 +58,7 @@ package struct QueueWindow: Sendable {
     ) -> QueueSearch {
         defer { names = [] }
         searches += 1
-        // With priorities only a fresh listing tells who is first.
+        // In a priority queue, only a fresh listing shows which item comes first.
         let isFresh = ordering == .priority
         return QueueSearch(
             names: isFresh ? [] : names.filter { !inFlight.contains($0.text) },
@@ -65,14 +67,14 @@ package struct QueueWindow: Sendable {
             ordering: ordering)
     }
 
-    /// As long as it is not known how large the items are, no more are read than are wanted.
+    /// Returns how many items to read at a time. Until the size of the items is known, nothing is read ahead.
     private func size(for count: Int) -> Int {
         let wanted = min(max(1, count), Self.chunkLimit)
         guard let itemBytes else { return min(wanted, 16) }
         return max(1, min(max(chunk, wanted), Self.readAheadBytes / max(1, itemBytes)))
     }
 
-    /// Takes what a search has brought.
+    /// Stores the names and items that a search has found.
     package mutating func learn(_ search: QueueSearch) {
         origin = searches
         names = ordering == .priority ? [] : search.names
@@ -82,10 +84,10 @@ package struct QueueWindow: Sendable {
         if search.found.isEmpty { unusable = search.unusable }
     }
 
-    /// Items that are of no use to this client, as far as it knows: it need not wait for them.
+    /// The items that this client has skipped or could not read. Their presence does not end a wait for an item.
     package var ignored: Set<NodeName> { passedOver.union(unusable) }
 
-    /// The item was got, or is of no use to anybody.
+    /// Records that this client got the item, or disposed of it as undeliverable.
     package mutating func settleWon(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins += 1
@@ -94,7 +96,8 @@ package struct QueueWindow: Sendable {
         chunk = min(Self.chunkLimit, chunk * 2)
     }
 
-    /// Somebody else has the item: what was read at the same time is old too.
+    /// Records that another client got the item first. The other cached items are dropped, because they are probably
+    /// stale too.
     package mutating func settleLost(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins = 0
@@ -103,20 +106,21 @@ package struct QueueWindow: Sendable {
         candidates = []
     }
 
-    /// This client can never get it.
+    /// Skips an item that this client can never get, now and in later searches.
     package mutating func passOver(_ candidate: QueueCandidate) {
         candidates.removeAll { $0.name == candidate.name }
         inFlight.insert(NodeName(candidate.name.text))
         passedOver.insert(NodeName(candidate.name.text))
     }
 
-    /// They were not got, and nobody knows whether they are still the first: the queue is listed again.
+    /// Releases drawn items that were not taken. They may no longer be first, so the cache is cleared and the queue is
+    /// listed again.
     package mutating func giveBack(_ untried: [QueueCandidate]) {
         for candidate in untried { inFlight.remove(NodeName(candidate.name.text)) }
         (names, candidates) = ([], [])
     }
 
-    /// Forgets all names, which may be those of other items by now.
+    /// Forgets all cached names, because the queue's node may have been recreated and the names reused for other items.
     package mutating func reset() {
         inFlight.subtract(passedOver)
         (names, candidates, passedOver, unusable) = ([], [], [], [])

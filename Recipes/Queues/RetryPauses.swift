@@ -1,15 +1,15 @@
 /// How long failed items wait before they are handed out again.
 ///
-/// An item that has failed is handed out again after a pause, which grows with each delivery: 1, 4, 16 and 64 seconds
-/// unless set otherwise. A consumer that fails again and again also pauses before it takes another item, from a tenth
-/// of a second up to half a minute, so that an outage does not go through the whole queue; the first success ends that.
+/// A failed item is delivered again after a pause that grows with each delivery: 1, 4, 16 and 64 seconds by default. A
+/// consumer that keeps failing also backs off before it claims another item, from a tenth of a second up to half a
+/// minute, so that an outage does not fail every item in the queue. The first success resets that backoff.
 public struct RetryPauses: Hashable, Sendable {
     /// The pause after the first delivery; each further one is four times as long.
     public var first: Duration
     /// The longest pause.
     public var longest: Duration
 
-    /// Pauses; without arguments from a second up to five minutes.
+    /// Creates a backoff policy. By default the pauses grow from one second to five minutes.
     public init(first: Duration = .seconds(1), longest: Duration = .seconds(300)) {
         self.first = max(.zero, first)
         self.longest = max(.zero, longest)
@@ -18,12 +18,12 @@ public struct RetryPauses: Hashable, Sendable {
     /// Items are handed out again at once.
     public static let none = RetryPauses(first: .zero, longest: .zero)
 
-    /// How long an item waits that was handed out so often, 1 or more.
+    /// Returns how long an item waits after its delivery number `count`, counted from 1, has failed.
     package func pause(afterDelivery count: Int) -> Duration {
         grown(from: first, by: 4, times: count - 1, to: longest)
     }
 
-    /// How long a consumer rests after so many failures in a row, 1 or more.
+    /// Returns how long a consumer backs off after `count` consecutive failures. `count` is at least 1.
     package func rest(afterFailures count: Int) -> Duration {
         grown(from: first / 10, by: 2, times: count - 1, to: longest / 10)
     }

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The times of day that a line of a crontab names, without a time zone.
+/// A parsed cron expression, which matches local dates and times and has no time zone.
 ///
 /// - Source: crontab(5) of Vixie cron; seconds, `?`, `L` and `#` as Spring's `CronExpression` has them.
 struct CronExpression: Hashable, Sendable {
@@ -11,7 +11,7 @@ struct CronExpression: Hashable, Sendable {
     private let months: CronField
     private let weekdays: CronField
 
-    /// The rarest day that can be named, a 29th of February on a given weekday, comes within 40 years.
+    /// How many days to search for a match. The rarest date, 29 February on a given weekday, recurs within 40 years.
     private static let horizonDays: Int64 = 41 * 366
 
     init(_ text: String) throws(TimetableProblem) {
@@ -28,7 +28,8 @@ struct CronExpression: Hashable, Sendable {
         days = try CronField(fields[3], .day)
         months = try CronField(fields[4], .month)
         weekdays = try CronField(fields[5], .weekday)
-        // Spring wants both to fit, cron one of them, and Quartz refuses.
+        // With six fields, restricting both day and weekday is ambiguous: Spring requires both to match, cron either
+        // one, and Quartz rejects the expression.
         guard words.count == 5 || days.isWildcard || weekdays.isWildcard else {
             throw TimetableProblem("with seconds, either the day or the weekday must be * or ?")
         }
@@ -48,10 +49,11 @@ struct CronExpression: Hashable, Sendable {
         }
     }
 
-    /// Whether it names hour and minute. Such a time comes once on a day when the clocks change.
+    /// Whether neither the hour nor the minute is a wildcard. Such a time is due exactly once on a day when the clocks
+    /// change.
     var isFixedTime: Bool { !hours.isWildcard && !minutes.isWildcard }
 
-    /// The first time that is not before a given one; both in seconds since 1970 as a clock on the wall shows them.
+    /// Returns the first matching time at or after `start`. Both are local wall-clock times, in seconds since 1970.
     func first(from start: Int64) -> Int64? {
         var day = CalendarDay(second: start)
         let last = day.number + Self.horizonDays
@@ -87,7 +89,7 @@ struct CronExpression: Hashable, Sendable {
     }
 }
 
-/// What is wrong with an expression or a time zone.
+/// The error for an invalid expression or time zone.
 struct TimetableProblem: Error {
     let reason: String
 

@@ -13,7 +13,8 @@ struct CronField: Hashable, Sendable {
             }
         }
 
-        /// After so many it begins again: Sunday is both 0 and 7.
+        /// The number of distinct values, after which the field wraps around. There are 7 weekdays, because Sunday is
+        /// both 0 and 7.
         var period: Int { self == .weekday ? 7 : range.count }
 
         var names: [Substring] {
@@ -27,18 +28,19 @@ struct CronField: Hashable, Sendable {
         }
     }
 
-    /// Stands for `L` among the days.
+    /// The value that represents `L`, the last day of the month, in the day field.
     static let lastDay = 0
     static let lastWeek = 6
 
-    /// Stands for the first to fifth, or the last, of a weekday in its month.
+    /// Returns the value that represents a weekday's first to fifth occurrence in a month, or its last occurrence for
+    /// `lastWeek`.
     static func weekday(_ weekday: Int, week: Int) -> Int { 7 * week + weekday % 7 }
 
     private var bits: UInt64 = 0
-    /// Whether it begins with `*`, whatever step follows: that is what cron looks at.
+    /// Whether the field begins with `*`. As in cron, it counts as a wildcard even if a step follows.
     let isWildcard: Bool
 
-    /// - Parameter text: in lower case.
+    /// Parses a field. The text must be in lower case.
     init(_ text: Substring, _ kind: Kind) throws(TimetableProblem) {
         let text = text == "?" && (kind == .day || kind == .weekday) ? "*" : text
         isWildcard = text.hasPrefix("*")
@@ -73,7 +75,7 @@ struct CronField: Hashable, Sendable {
             if let to { last = try number(to, kind) } else if stepText == nil { last = first }
         }
         let lowest = kind.range.lowerBound
-        // A range such as 22-2 or fri-mon goes round.
+        // A range such as 22-2 or fri-mon wraps around.
         return stride(from: first, through: last < first ? last + kind.period : last, by: step).map {
             lowest + ($0 - lowest) % kind.period
         }

@@ -5,28 +5,28 @@ import ConclaveSystem
 extension Schedule {
     /// One run, as the job sees it. Times are milliseconds since 1970.
     public struct Run: Sendable {
-        /// The time at which it was due; of times that were joined, the last.
+        /// The time at which the run was due. If the run covers several missed due times, this is the last of them.
         public let dueMilliseconds: Int64
-        /// The first of the times that were joined; else the same.
+        /// The first due time that the run covers. It equals `dueMilliseconds` unless missed times were joined.
         public let firstDueMilliseconds: Int64
-        /// 1, or more after a run for the same time was interrupted.
+        /// The attempt number, which is 1 unless an earlier run for the same due time was interrupted.
         public let attempt: Int
-        /// A token that is higher than those of all earlier runs.
+        /// A fencing token greater than the tokens of all earlier runs.
         /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
         public let token: FencingToken
-        /// Whether it was asked for with ``Schedule/runNow()``. Its due time is the time of that call.
+        /// Whether the run was requested with ``Schedule/runNow()``. Its due time is then the time of that call.
         public let isManual: Bool
 
         package let hold: Hold
-        /// Fired when the time limit is over, before the job is cancelled.
+        /// Fires when the time limit expires, before the job is cancelled.
         package let expiry = OneShot<Void>()
-        /// Holds as long as this run is the present one.
+        /// A version check that succeeds only while this run is the current one.
         let check: WriteOperation
 
-        /// Sends operations that take effect, all or none, only while this run lasts.
+        /// Performs a transaction that takes effect only while this run lasts.
         ///
-        /// - Throws: `holdLost` if it is over, in which case nothing has happened; else what the transaction throws. After
-        ///   `connectionLoss` the outcome is unknown.
+        /// - Throws: `holdLost` if the run is over, in which case nothing has changed, or the transaction's error.
+        ///   After `connectionLoss` the outcome is unknown.
         @discardableResult
         public func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
             do {
@@ -37,51 +37,54 @@ extension Schedule {
             }
         }
 
-        /// Waits until the scheduler's duty ends; `nil` if it was given up.
+        /// Waits until this process is no longer the active scheduler. Returns why its lock was lost, or `nil` after a
+        /// release.
         package func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
-        /// Ends the duty as if the hold window had closed: the job's task is cancelled, and the run counts as interrupted.
+        /// Gives up the scheduler's lock as if its hold window had closed. The job is cancelled, and the run counts as
+        /// interrupted.
         package func giveUp() { hold.lose(.windowLapsed) }
     }
 
-    /// What became of a due time.
+    /// The outcome of a due time.
     public enum Outcome: String, Hashable, Sendable, Codable {
-        /// The job runs.
+        /// The job is still running.
         case running
         /// The job has returned.
         case succeeded
         /// The job has thrown, or has exceeded its time limit.
         case failed
-        /// The scheduler died, was cancelled or lost its duty. The job may have done nothing, a part or everything.
+        /// The scheduler died, was cancelled or lost its lock. The job may have done none, some or all of its work.
         case interrupted
-        /// There was no run.
+        /// The job was not run for this due time.
         case skipped
     }
 
-    /// A run, or times that were skipped, as everybody sees it. Times are milliseconds since 1970 by the ensemble's clock.
+    /// The stored record of a run, or of a range of skipped due times. Times are milliseconds since 1970 by the
+    /// ensemble's clock.
     public struct Record: Hashable, Sendable, Codable {
-        /// The first of the times that were joined or skipped.
+        /// The first due time that this record covers.
         public let firstDueMilliseconds: Int64
-        /// The last of them.
+        /// The last due time that this record covers.
         public let dueMilliseconds: Int64
-        /// From 1; 0 for times that were skipped.
+        /// The attempt number, counted from 1; 0 for skipped due times.
         public let attempt: Int
         /// The identity of the scheduler.
         public let identity: String
-        /// What became of it.
+        /// The outcome of the run, or `skipped`.
         public internal(set) var outcome: Outcome
         /// What the job has thrown, why the times were skipped, or why an interrupted run is not repeated.
         public internal(set) var reason: String?
-        /// That of the run.
+        /// The run's fencing token.
         public internal(set) var token: FencingToken?
         /// When the run began.
         public internal(set) var startedMilliseconds: Int64?
         /// When the job ended, if that is known.
         public internal(set) var endedMilliseconds: Int64?
-        /// The number of a run that was asked for.
+        /// The serial number of the request for a manual run; `nil` for a scheduled run.
         package internal(set) var request: Int?
 
-        /// Whether it was asked for with ``Schedule/runNow()``, and stands for no time of the timetable.
+        /// Whether the run was requested with ``Schedule/runNow()`` instead of being due by the timetable.
         public var isManual: Bool { request != nil }
 
         private enum CodingKeys: String, CodingKey {
@@ -93,24 +96,25 @@ extension Schedule {
         }
     }
 
-    /// Where a schedule stands.
+    /// The current status of a schedule.
     public struct Status: Sendable {
-        /// The one that applies, as ``Timetable/description`` writes it: that of the last scheduler on duty, once the times
-        /// that were missed under an earlier one are dealt with.
+        /// The timetable in force, in the format of ``Timetable/description``. The latest active scheduler's timetable
+        /// takes effect once the due times missed under the previous timetable have been handled.
         public let timetable: String
-        /// The first due time that nobody has dealt with, in milliseconds since 1970: in the past if the job is overdue.
+        /// The first due time that no scheduler has handled, in milliseconds since 1970. It is in the past if the job
+        /// is overdue.
         public let nextMilliseconds: Int64?
-        /// The last ten, the newest last.
+        /// The last ten records, oldest first.
         public let runs: [Record]
-        /// Who is on duty, then who stands by.
+        /// The active scheduler, followed by the standbys.
         public let schedulers: [Contender]
         /// When the present pause began; `nil` if the schedule is not paused.
         public let pausedMilliseconds: Int64?
-        /// Whether a run has been asked for and has not begun.
+        /// Whether a manual run has been requested and has not started yet.
         public let isRunRequested: Bool
-        /// Whether the last scheduler on duty knows of pauses and requests. Those of earlier releases do not.
+        /// Whether the latest active scheduler supports pauses and manual runs. Schedulers of earlier releases do not.
         package let isControlled: Bool
-        /// When this was read, by this machine's clock.
+        /// When this status was read, by this machine's clock.
         package let readMilliseconds: Int64
         private let resumedMilliseconds: Int64?
 
@@ -126,14 +130,16 @@ extension Schedule {
             resumedMilliseconds = control.resumed
         }
 
-        /// Whether a due time has waited for more than so long: nobody is on duty, or the last run has not ended. A pause
-        /// does not count. Judged by this machine's clock, when the status was read.
+        /// Returns whether a due time has been waiting longer than `tolerance`, because no scheduler is active or the
+        /// last run has not ended. Time spent paused does not count. Uses this machine's clock at the time when the
+        /// status was read.
         public func isOverdue(by tolerance: Duration = .seconds(60)) -> Bool {
             guard pausedMilliseconds == nil, let nextMilliseconds else { return false }
             return .milliseconds(readMilliseconds - max(nextMilliseconds, resumedMilliseconds ?? 0)) > tolerance
         }
 
-        /// The last run that is over, if it has failed, was interrupted, or was skipped because it was too late.
+        /// The record of the latest completed run, if that run failed, was interrupted, or was skipped for being too
+        /// late.
         public var lastFailure: Record? {
             let last = runs.last { $0.outcome != .running && ($0.outcome != .skipped || $0.isSkipped(because: .late)) }
             return last?.outcome == .succeeded ? nil : last

@@ -10,31 +10,32 @@ import RecipeLayouts
 /// try await nightly.run { run in try await writeReport(fencingToken: run.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``. One of them is on duty and runs the job; the others stand by and are not woken.
+/// Every process calls ``run(_:)``. One of them is the active scheduler and runs the job, while the others stand by
+/// without being woken.
 ///
-/// - **Guarantee**: a due time is claimed in the ensemble before its run begins, in order, and at most `attempts` times.
-///   Each run has a fencing token above those of all earlier runs.
-/// - **Clock**: that of the ensemble's leader decides what is due. The time of day of the schedulers does not matter.
+/// - **Guarantee**: a due time is claimed in the ensemble before its run begins, in order, and at most `attempts`
+///   times. Each run has a fencing token above those of all earlier runs.
+/// - **Clock**: the clock of the ensemble's leader decides what is due. The schedulers' wall clocks do not matter.
 /// - **Layout**: `<path>/state` and `<path>/control`, JSON, and a lock at `<path>/schedulers`; see <doc:NodeLayouts>.
-/// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process stands
-///   by again.
+/// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process
+///   stands by again.
 /// - **Cost**: see `docs/CronSchedules.md`.
 public struct Schedule: Sendable {
-    /// What becomes of due times that have passed without a run.
+    /// The policy for due times that have passed without a run.
     public enum Missed: Hashable, Sendable {
-        /// Each gets its run, the oldest first. Those older than `within` are skipped.
+        /// Runs the job for each missed time, oldest first. Times older than `within` are skipped.
         case catchUp(within: Duration = .seconds(7 * 86_400))
-        /// One run stands for all of them.
+        /// Runs the job once for all missed times together.
         case join
-        /// Only the newest gets a run, and only if that is at most `after` late.
+        /// Runs the job only for the newest missed time, and only if that time is at most `after` in the past.
         case skip(after: Duration = .seconds(60))
     }
 
-    /// What becomes of due times that come while the job still runs.
+    /// The policy for due times that arrive while the job is still running.
     public enum Overrun: Hashable, Sendable {
         /// The next run begins when the job has ended. Several such times are treated as ``Missed`` says.
         case delay
-        /// They get no run, unless older times are still being caught up.
+        /// Skips such due times, unless the schedule is still catching up on older ones.
         case skip
     }
 
@@ -43,23 +44,27 @@ public struct Schedule: Sendable {
     let schedulers: Contenders
     let timeLimit: Duration?
     let handOverAfter: Int?
-    /// Hears where the schedule stands when this process begins to wait, on duty or standing by. Lists no schedulers.
+    /// Called with the status when this process begins to wait, as the active scheduler or as a standby. The status
+    /// does not reliably list the schedulers.
     package var observer: (@Sendable (Status) -> Void)?
 
-    /// A schedule at a path. Its first due time is the first after a scheduler has run there for the first time.
+    /// Creates a handle for the schedule at a path. No time is due before the first scheduler has started at that path.
     ///
     /// - Parameters:
-    ///   - client: whose sessions stand by.
-    ///   - path: the node of this job; for nothing else.
-    ///   - timetable: when the job is due. If processes differ in it, that of the one on duty counts, and the instruments of
-    ///     the others hear of it.
-    ///   - missed: what becomes of times at which no scheduler was there.
-    ///   - overrun: what becomes of times at which the job still runs.
-    ///   - attempts: how often a due time is begun if its runs are interrupted. With 1 nothing runs twice; with more the
-    ///     job must bear being repeated. A job that throws is not repeated. No attempt begins later than `missed` allows.
-    ///   - timeLimit: after so long the job is cancelled, and its run counts as failed. The next run waits until it has returned.
-    ///   - handOverAfter: after so many failures in a row this process gives the duty to one that stands by; `nil` for never.
-    ///   - identity: what others see of this process, such as a host name.
+    ///   - client: the client that provides the sessions.
+    ///   - path: the job's node, which must not be used for anything else.
+    ///   - timetable: when the job is due. If processes disagree, the active scheduler's timetable applies, and the
+    ///     others report the difference to their instruments.
+    ///   - missed: the policy for due times at which no scheduler was running.
+    ///   - overrun: the policy for due times at which the job is still running.
+    ///   - attempts: how many times a run may start for one due time if it is interrupted. With 1 nothing runs twice;
+    ///     with more the job must be safe to repeat. A job that throws is not repeated, and no attempt starts later
+    ///     than `missed` allows.
+    ///   - timeLimit: a job that runs longer is cancelled, and its run counts as failed. The next run waits until the
+    ///     job has returned.
+    ///   - handOverAfter: the number of consecutive failures after which this process hands over to a standby; `nil`
+    ///     for never.
+    ///   - identity: the name under which other clients see this process, such as a host name.
     ///   - acl: the access control list of the nodes that are created.
     public init(
         _ client: any SessionSource, at path: String, _ timetable: Timetable, missed: Missed = .join,
@@ -73,7 +78,7 @@ public struct Schedule: Sendable {
         schedulers = Contenders(client, at: Self.schedulersPath(path), identity: identity, acl: acl)
     }
 
-    /// The same without a time limit.
+    /// Creates a handle for a schedule whose job has no time limit.
     @_disfavoredOverload
     public init(
         _ client: any SessionSource, at path: String, _ timetable: Timetable, missed: Missed = .join,
@@ -84,18 +89,22 @@ public struct Schedule: Sendable {
             identity: identity, acl: acl)
     }
 
-    /// Takes part until the task is cancelled. Then it cancels the job, waits for it, hands the duty on and returns.
+    /// Acts as a scheduler until the task is cancelled. It then cancels a running job, waits for that job, hands over
+    /// to a standby and returns.
     ///
-    /// - Parameter job: what it throws is recorded and told to the client's instruments, and the schedule goes on.
-    /// - Throws: why the session is over if there is no other; `noAuth`; `dataInconsistency` if the path is in other use.
+    /// - Parameter job: the work of one run. Its errors are recorded and reported to the client's instruments, and do
+    ///   not stop the schedule.
+    /// - Throws: the error that ended the session, if no new session follows; `noAuth`; `dataInconsistency` if the path
+    ///   is used for something else.
     public func run(_ job: (Run) async throws -> Void) async throws {
         try await run(closing: OneShot(), job)
     }
 
-    /// The same, and also returns when something else has, after a job that runs has come to its end: for graceful shutdown.
+    /// Acts as a scheduler until `end` returns or the task is cancelled. After `end`, a running job is allowed to
+    /// finish.
     ///
     /// - Parameters:
-    ///   - end: is waited for; what it throws only means that it has ended.
+    ///   - end: triggers the graceful shutdown by returning or throwing. Its error is ignored.
     ///   - job: as in ``run(_:)``.
     public func run(
         until end: @escaping @Sendable () async throws -> Void, _ job: (Run) async throws -> Void
@@ -103,16 +112,17 @@ public struct Schedule: Sendable {
         try await Duty.closing(at: end) { try await run(closing: $0, job) }
     }
 
-    /// - Parameter closing: no run begins after it.
+    /// Acts as a scheduler until `closing` fires, after which no new run starts.
     package func run(closing: OneShot<Void>, _ job: (Run) async throws -> Void) async throws {
         try await Duty.serve(among: schedulers, as: Scheduler.recipe, until: closing, standingBy: standBy) { hold in
             try await Scheduler(schedule: self, hold: hold, closing: closing).run(job)
         }
     }
 
-    /// Finds out once where the schedule stands under somebody else, and tells if that has another timetable.
+    /// Reads the status once while this process is a standby, and reports it if the active scheduler uses a different
+    /// timetable.
     @Sendable private func standBy() async {
-        // Whoever becomes the one on duty meets the same errors, and throws them.
+        // Errors can be ignored here, because the process meets and throws them when it becomes the active scheduler.
         guard let status = try? await desk.statusUnderAnother() else { return }
         if status.timetable != rules.timetable.description {
             let reason = "the scheduler on duty keeps \(status.timetable); this one has \(rules.timetable)"
@@ -123,50 +133,53 @@ public struct Schedule: Sendable {
 
     // MARK: - Operating
 
-    /// The next due time, the last runs and who stands by; `nil` if no scheduler has been there yet.
+    /// Returns the next due time, the latest runs and the schedulers; `nil` if no scheduler has run at this path yet.
     public func status() async throws(ZooKeeperError) -> Status? { try await desk.status() }
 
-    /// The same for those who only look on.
+    /// Returns the status of the schedule at a path, for callers that are not schedulers.
     ///
-    /// - Throws: `dataInconsistency` if the path is in other use, or what a request threw.
+    /// - Throws: `dataInconsistency` if the path is used for something else, or the error of a failed request.
     /// - Cost: 4 reads.
     public static func status(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) -> Status? {
         try await ScheduleDesk(sessions: client, path: path).status()
     }
 
-    /// Asks for a run out of turn, also during a pause. It begins when the present run has ended, and moves no due time.
+    /// Requests an extra run, even during a pause. It starts after the current run, and does not affect the due times.
     ///
-    /// Returns when the request is stored. Requests are joined until their run begins.
+    /// Returns once the request is stored. Further requests before that run starts are merged into it.
     ///
-    /// - Throws: `noNode` if no scheduler of this release has been there; after `connectionLoss` the outcome is unknown.
+    /// - Throws: `noNode` if no scheduler that supports such requests has run at this path. After `connectionLoss` the
+    ///   outcome is unknown.
     public func runNow() async throws(ZooKeeperError) { try await desk.requestRun() }
 
-    /// The same for those who do not take part.
+    /// Requests an extra run of the schedule at a path, for callers that are not schedulers; see ``runNow()``.
     public static func runNow(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
         try await ScheduleDesk(sessions: client, path: path).requestRun()
     }
 
-    /// Lets no run begin until ``resume()``, in any process. Due times in between are recorded as skipped; a job that runs goes on.
+    /// Pauses the schedule in all processes until ``resume()``. Due times during the pause are recorded as skipped, and
+    /// a running job continues.
     ///
-    /// - Throws: as ``runNow()``.
+    /// - Throws: the same errors as ``runNow()``.
     public func pause() async throws(ZooKeeperError) { try await desk.pause() }
 
-    /// The same for those who do not take part.
+    /// Pauses the schedule at a path, for callers that are not schedulers; see ``pause()``.
     public static func pause(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
         try await ScheduleDesk(sessions: client, path: path).pause()
     }
 
     /// Ends a pause, if there is one.
     ///
-    /// - Throws: as ``runNow()``.
+    /// - Throws: the same errors as ``runNow()``.
     public func resume() async throws(ZooKeeperError) { try await desk.resume() }
 
-    /// The same for those who do not take part.
+    /// Resumes the schedule at a path, for callers that are not schedulers; see ``resume()``.
     public static func resume(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
         try await ScheduleDesk(sessions: client, path: path).resume()
     }
 
-    /// The paths of the schedules at and below a path, in the order of their bytes. Nodes that may not be read are left out.
+    /// Returns the paths of the schedules at and below a path, sorted bytewise. Skips nodes that this client may not
+    /// read.
     ///
     /// - Cost: a request for each hundred nodes below the path.
     public static func list(_ client: any SessionSource, below path: String) async throws(ZooKeeperError) -> [String] {

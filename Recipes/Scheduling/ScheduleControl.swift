@@ -1,25 +1,27 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What operators have asked of a schedule, and its scheduler has not dealt with: pauses, and a run out of turn.
+/// The pauses and manual runs that operators have requested and the scheduler has not finished handling.
 ///
-/// It has a node of its own, because the version of the state fences the present run, and earlier releases drop keys that they do
-/// not know. Times are milliseconds since 1970 by the ensemble's clock.
+/// They are stored apart from the schedule's state, because the state node's version fences the current run, and
+/// because earlier releases drop JSON keys that they do not know. Times are milliseconds since 1970 by the ensemble's
+/// clock.
 package struct ScheduleControl: Equatable, NodeRecord {
     struct Pause: Equatable, Codable {
         var from: Int64
-        /// `nil` while it lasts.
+        /// When the pause ended; `nil` while it lasts.
         var until: Int64?
     }
 
-    /// Stands for the time of the write that stores it, which only its answer tells.
+    /// A placeholder for the ensemble's time of the write, which the writer cannot know in advance. Readers substitute
+    /// the node's `mtime`.
     private static let timeOfWrite: Int64 = -1
 
-    /// In order.
+    /// The pauses, oldest first.
     private var pauses: [Pause] = []
-    /// How many runs were asked for so far.
+    /// How many manual runs have been requested so far.
     package private(set) var requests = 0
-    /// When the last of them was asked for; `nil` once it is on record.
+    /// When the pending manual run was requested; `nil` once the schedule's state has a record of that run.
     package private(set) var requested: Int64?
 
     package init() {}
@@ -35,7 +37,7 @@ package struct ScheduleControl: Equatable, NodeRecord {
             && (0..<Int.max).contains(requests)
     }
 
-    /// Fills in the time that the last writer could not know.
+    /// Replaces every `timeOfWrite` placeholder with the time at which the node was written.
     package mutating func written(at time: Int64) {
         if requested == Self.timeOfWrite { requested = time }
         for index in pauses.indices {
@@ -58,7 +60,7 @@ package struct ScheduleControl: Equatable, NodeRecord {
         if pausedSince != nil { pauses[pauses.count - 1].until = Self.timeOfWrite }
     }
 
-    /// Asks for a run. One that has not begun yet stands for this one too.
+    /// Requests a manual run, unless an earlier request is still pending.
     package mutating func requestRun() {
         guard requested == nil else { return }
         requests += 1
@@ -67,23 +69,23 @@ package struct ScheduleControl: Equatable, NodeRecord {
 
     // MARK: The scheduler
 
-    /// When the present pause began.
+    /// When the current pause began; `nil` if the schedule is not paused.
     package var pausedSince: Int64? { pauses.last.flatMap { $0.until == nil ? $0.from : nil } }
 
-    /// When the last pause ended, while times from before that are owed.
+    /// When the last pause ended. It is known only while due times from before that end remain unhandled.
     var resumed: Int64? { pauses.last?.until }
 
-    /// The last moment of the pause in which a time lies; `nil` if it lies in none.
+    /// Returns the last millisecond of the pause that contains `time`; `nil` if no pause contains it.
     func endOfPause(around time: Int64) -> Int64? {
         pauses.first { $0.from <= time && time < $0.until ?? .max }.map { ($0.until ?? .max) - 1 }
     }
 
-    /// The last moment before the next pause.
+    /// Returns the last millisecond before the first pause that starts after `time`.
     func lastMoment(beforePauseAfter time: Int64) -> Int64 {
         (pauses.map(\.from).filter { $0 > time }.min() ?? .max) - 1
     }
 
-    /// Without what is on record in a state.
+    /// Returns a copy without the manual run and the pauses that `state` has already handled.
     package func settled(by state: ScheduleState) -> ScheduleControl {
         var rest = self
         if state.runs.contains(where: { $0.request == requests && $0.dueMilliseconds == requested }) {

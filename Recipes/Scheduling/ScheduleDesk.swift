@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// The requests of those who look at a schedule or operate it, and are not on duty.
+/// Inspects and controls a schedule on behalf of operators and standby schedulers.
 struct ScheduleDesk: Sendable {
     let sessions: any SessionSource
     let path: String
@@ -10,10 +10,11 @@ struct ScheduleDesk: Sendable {
     private var statePath: String { Schedule.statePath(path) }
     private var controlPath: String { Schedule.controlPath(path) }
 
-    // MARK: Looking
+    // MARK: Inspecting
 
     func status(listing limit: Int = Contenders.defaultListLimit) async throws(ZooKeeperError) -> Schedule.Status? {
-        // In this order a request is seen waiting, or as a run, or as both.
+        // Read the control node first, so that a manual run that starts between the two reads appears in at least one
+        // of them.
         let (controlNode, stateNode) = try await sessions.ask { client throws(ZooKeeperError) in
             (try await client.dataIfPresent(at: controlPath), try await client.dataIfPresent(at: statePath))
         }
@@ -28,7 +29,7 @@ struct ScheduleDesk: Sendable {
             state, control.settled(by: state), schedulers: schedulers, at: sessions.runtime.wallTime.milliseconds)
     }
 
-    /// Waits until another scheduler is on duty and has written its timetable.
+    /// Waits until another scheduler is active and has written its timetable, and returns the status.
     func statusUnderAnother() async throws(ZooKeeperError) -> Schedule.Status {
         try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             var isWatching = false
@@ -51,7 +52,7 @@ struct ScheduleDesk: Sendable {
         }
     }
 
-    /// The schedules at and below the path.
+    /// Returns the paths of the schedules at and below `path`.
     func search() async throws(ZooKeeperError) -> [String] {
         var (pending, found, count) = ([path], [NodeName](), 0)
         while !pending.isEmpty {
@@ -78,7 +79,7 @@ struct ScheduleDesk: Sendable {
         return found.sorted().map(\.text)
     }
 
-    /// A damaged one counts if its other nodes tell what it is.
+    /// Returns whether a node is a schedule. A node with a corrupt state counts if it also has a `schedulers` child.
     private func isSchedule(_ path: String, children: [String]) async throws(ZooKeeperError) -> Bool {
         let nodes = try await sessions.ask { client throws(ZooKeeperError) in
             try await client.dataOfMany([Schedule.statePath(path)])
@@ -99,7 +100,8 @@ struct ScheduleDesk: Sendable {
     func requestRun() async throws(ZooKeeperError) {
         var before: Int?
         try await change { control in
-            // A request that came after this call began is this one, whose answer was lost, or is as good.
+            // On a retry, do not request again if the count has grown. The new request is either this call's, whose
+            // reply was lost, or another that serves equally well.
             before = before ?? control.requests
             if before == control.requests { control.requestRun() }
         }

@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What a scheduler was told to do.
+/// The configuration of one scheduler.
 package struct ScheduleRules: Sendable {
     let timetable: Timetable
     let missed: Schedule.Missed
     let overrun: Schedule.Overrun
     let attempts: Int
     let identity: String
-    /// The timetable that the state names, if that is another one and can be read here.
+    /// The timetable stored in the schedule's state, if it differs from `timetable` and this process can parse it.
     package var former: Timetable?
 
     package init(
@@ -30,7 +30,7 @@ package struct ScheduleRules: Sendable {
     }
 }
 
-/// The node of a schedule, and every decision about it: what runs, what is joined, what is skipped.
+/// The data of a schedule's state node, and the logic that decides which due times are run, joined or skipped.
 ///
 /// Times are milliseconds since 1970 by the ensemble's clock.
 package struct ScheduleState: Equatable, NodeRecord {
@@ -42,26 +42,29 @@ package struct ScheduleState: Equatable, NodeRecord {
         case lateAttempt = "too late for another attempt"
     }
 
-    /// So many milliseconds are no lateness for a scheduler that was waiting: it has to wake, and to read the clock.
+    /// The delay in milliseconds that never counts as late for a waiting scheduler, which needs time to wake and read
+    /// the ensemble's clock.
     private static let wakingTime: Int64 = 1_000
-    /// So many stretches are skipped in one step at most, so that every record is written before it is forgotten.
+    /// The maximum number of ranges of due times that one step skips, so that every record is written before it drops
+    /// out of the bounded history.
     private static let stretchesAtOnce = 3
 
-    /// The one that ``next`` belongs to.
+    /// The description of the timetable from which ``next`` was computed.
     package private(set) var timetable = ""
-    /// When a scheduler came with another timetable. The times of ``timetable`` up to then are still owed.
+    /// When a scheduler with a different timetable took over. Due times of ``timetable`` up to then must still be
+    /// handled.
     package private(set) var changed: Int64?
-    /// Whether its last writer heeds ``ScheduleControl``. Earlier releases drop the key.
+    /// Whether the scheduler that last wrote this state obeys ``ScheduleControl``. Earlier releases drop this key.
     package private(set) var controlled: Bool?
-    /// No time up to this one is due any more.
+    /// All due times up to and including this time have been handled.
     package private(set) var done: Int64
-    /// The first due time after that.
+    /// The first due time after `done`.
     package private(set) var next: Int64?
     package private(set) var runs: [Schedule.Record] = []
 
     package init(since start: Int64) { done = start }
 
-    /// An empty node is a schedule that began when the node was made.
+    /// Decodes the state node. An empty node is a new schedule that starts at the node's creation time.
     init(_ node: NodeData, at path: String) throws(ZooKeeperError) {
         self = node.bytes.isEmpty ? Self(since: node.stat.ctime) : try Self(node.bytes, at: path, of: "a schedule")
         began(at: node.stat.mtime, FencingToken(node.stat.mzxid))
@@ -74,16 +77,16 @@ package struct ScheduleState: Equatable, NodeRecord {
         return (times + [done, next ?? 0, changed ?? 0]).allSatisfy { Timetable.times.contains($0) }
     }
 
-    /// A scheduler begins its duty.
+    /// Records that a new scheduler has become active, which marks any unfinished run as interrupted.
     package mutating func takeOver() {
         end(.interrupted)
         controlled = true
     }
 
-    /// Deals with what is due.
+    /// Handles the due times up to `now`: records the skipped ones and claims the next run.
     ///
-    /// - Parameter hasWaited: whether the scheduler was there before the next time came.
-    /// - Returns: the run that begins when this state has been written; `nil` if there is none now.
+    /// - Parameter hasWaited: whether the scheduler was already waiting when the next due time arrived.
+    /// - Returns: the run to start once this state has been written; `nil` if there is none now.
     package mutating func advance(
         to now: Int64, _ rules: ScheduleRules, _ control: ScheduleControl = .init(), hasWaited: Bool = false
     ) -> Schedule.Record? {
@@ -91,14 +94,15 @@ package struct ScheduleState: Equatable, NodeRecord {
         let last = runs.last
         if let last, last.outcome == .interrupted, last.reason == nil, last.attempt < rules.attempts {
             if now - last.dueMilliseconds <= rules.lateLimit {
-                // Nothing may be recorded before the attempt, so a run that is asked for brings it forward.
+                // A pause holds back the retry of a scheduled run. But no other record may precede the retry, so a
+                // pending manual run lets it start.
                 guard control.pausedSince == nil || last.isManual || control.requested != nil else { return nil }
                 let times = min(last.firstDueMilliseconds, last.dueMilliseconds)...last.dueMilliseconds
                 return add(times, attempt: last.attempt + 1, request: last.request, rules)
             }
             runs[runs.count - 1].reason = Reason.lateAttempt.rawValue
         }
-        // What the last run has delayed is late only from the end of that run.
+        // If the last run has delayed a due time, lateness is measured from the end of that run.
         let end = min(now, runs.last { $0.endedMilliseconds != nil }?.endedMilliseconds ?? 0)
         if rules.overrun == .skip, let next, let start = last?.startedMilliseconds, next > start {
             skip(through: end, .overrun, rules)
@@ -116,7 +120,7 @@ package struct ScheduleState: Equatable, NodeRecord {
                 skip(through: min(now, pauseEnd), .paused, rules)
                 continue
             }
-            // What was missed before a pause waits for its end.
+            // Due times missed before a pause are handled only after the pause has ended.
             guard control.pausedSince == nil else { break }
             let newest = lastDue(in: oldest...min(now, control.lastMoment(beforePauseAfter: oldest)), rules)
             switch rules.missed {
@@ -129,7 +133,7 @@ package struct ScheduleState: Equatable, NodeRecord {
         return nil
     }
 
-    /// Notes what only the write that claimed the present run can tell: its time and its zxid.
+    /// Records the current run's start time and token, which are the time and zxid of the write that claimed the run.
     package mutating func began(at start: Int64, _ token: FencingToken) {
         guard let index = running else { return }
         runs[index].startedMilliseconds = start
@@ -146,7 +150,8 @@ package struct ScheduleState: Equatable, NodeRecord {
 
     private var running: Int? { runs.last?.outcome == .running ? runs.count - 1 : nil }
 
-    /// Another timetable applies from now on: its earlier times were never due, and those of the former one were.
+    /// Detects a change of timetable. Due times up to the moment of the change come from the former timetable, and
+    /// later ones from the new timetable.
     private mutating func compareTimetables(at now: Int64, _ rules: ScheduleRules) {
         guard timetable != rules.timetable.description, let next else {
             changed = nil
@@ -166,17 +171,19 @@ package struct ScheduleState: Equatable, NodeRecord {
         next = rules.timetable.next(afterMilliseconds: done)
     }
 
-    /// The last due time of a stretch that begins with one, by the timetable of that one.
+    /// Returns the last due time in a range that starts at a due time, using the timetable to which that first due time
+    /// belongs.
     private func lastDue(in stretch: ClosedRange<Int64>, _ rules: ScheduleRules) -> Int64 {
         guard let changed else { return rules.timetable.last(in: stretch) }
         return rules.former?.last(in: stretch.lowerBound...min(changed, stretch.upperBound)) ?? stretch.lowerBound
     }
 
     private mutating func skip(through end: Int64, _ reason: Reason, _ rules: ScheduleRules) {
-        // Twice if the timetable changes on the way.
+        // The loop runs twice if the timetable changes within the skipped range.
         while let next, next <= end {
             var first = next
-            // A long pause is one record, and leaves the runs before it to be seen.
+            // Merge the skips of a pause into one record, so that a long pause does not push earlier runs out of the
+            // history.
             if reason == .paused, let last = runs.last, last.isSkipped(because: .paused) {
                 first = min(first, runs.removeLast().firstDueMilliseconds)
             }
@@ -184,7 +191,9 @@ package struct ScheduleState: Equatable, NodeRecord {
         }
     }
 
-    /// - Parameter request: the number of a run that was asked for, which is no time of the timetable.
+    /// Appends the record of a run or a skip, and marks its due times as handled.
+    ///
+    /// - Parameter request: the serial number of a manual run, which does not advance the timetable.
     private mutating func add(
         _ times: ClosedRange<Int64>, attempt: Int, reason: Reason? = nil, request: Int? = nil, _ rules: ScheduleRules
     ) -> Schedule.Record {

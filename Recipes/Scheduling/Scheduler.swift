@@ -2,18 +2,20 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// The scheduler on duty: writes what ``ScheduleState`` decides, sleeps, and runs the job.
+/// The active scheduler, which writes the decisions of ``ScheduleState``, sleeps until the next due time, and runs the
+/// job.
 ///
-/// Every write is guarded by the duty and by the node's version. Its answer tells the ensemble's time.
+/// Every write checks the scheduler's lock and the state node's version. The `mtime` in each reply serves as a reading
+/// of the ensemble's clock.
 struct Scheduler: Sendable {
-    /// A write that was performed.
+    /// The result of a successful write of the state node.
     private struct Written: Sendable {
         let stat: Stat
-        /// About when, by the own clock.
+        /// The approximate time of the write on this process's clock.
         let moment: Instant
     }
 
-    /// The node of the operators, as it was read.
+    /// The content and version of the control node, in which operators request pauses and manual runs.
     private struct Orders {
         let control: ScheduleControl
         let version: Int32
@@ -31,7 +33,7 @@ struct Scheduler: Sendable {
     private var path: String { Schedule.statePath(schedule.path) }
     private var controlPath: String { Schedule.controlPath(schedule.path) }
 
-    /// Returns when the duty is to be given up.
+    /// Runs the schedule. Returns when this process should release the lock, at a shutdown or after repeated failures.
     func run(_ job: Job) async throws {
         let attempt = Attempt(client, schedule.path, schedule.schedulers.acl)
         for round in 1... {
@@ -40,7 +42,7 @@ struct Scheduler: Sendable {
                 let node = try await attempt.repeating { () throws(ZooKeeperError) in try await client.data(at: path) }
                 return try await keep(node, attempt, job)
             } catch let error as ZooKeeperError where error.code == .badVersion || error.code == .noNode {
-                // Somebody has changed or removed a node by hand.
+                // One of the schedule's nodes was changed or removed manually, so reload the state.
                 guard round < RecipeLimits.attempts.value else { throw error }
             }
         }
@@ -53,7 +55,7 @@ struct Scheduler: Sendable {
         var orders = try await readOrders(attempt)
         var written = try await write(state, over: node.stat)
         var (hasWaited, failures) = (false, 0)
-        // Whether it was paused when the observer last heard of it.
+        // Whether the schedule was paused when the observer was last called; `nil` before the first call.
         var told: Bool?
         while closing.value == nil {
             var new = state
@@ -72,7 +74,7 @@ struct Scheduler: Sendable {
             }
             if let claimed {
                 failures = try await perform(claimed, written, &state, job) == .failed ? failures + 1 : 0
-                // Also when the scheduler is cancelled.
+                // Record the run's outcome even if this task is cancelled.
                 written = try await client.runToEnd { [state, written] () async throws(ZooKeeperError) in
                     try await write(state, over: written.stat)
                 }
@@ -81,7 +83,8 @@ struct Scheduler: Sendable {
                 guard isStale else { continue }
             } else if !isStale {
                 let time = (state.next ?? .max) - written.stat.mtime
-                // What is due and has not moved waits for the end of a pause.
+                // If another time is due, continue at once, unless the last step made no progress: that time is then
+                // waiting for a pause to end.
                 if time <= 0, hasMoved { continue }
                 let status = Schedule.Status(state, rest, schedulers: [], at: written.stat.mtime)
                 if told != (rest.pausedSince != nil) { schedule.observer?(status) }
@@ -95,17 +98,17 @@ struct Scheduler: Sendable {
         }
     }
 
-    /// The own rules, with the timetable that they replace.
+    /// Returns this scheduler's rules, adding the stored timetable as `former` if it differs.
     private func rules(for state: ScheduleState) -> ScheduleRules {
         var rules = schedule.rules
         guard !state.timetable.isEmpty, state.timetable != rules.timetable.description else { return rules }
-        // Without it only the first of its overdue times is known.
+        // If the former timetable cannot be parsed, only its first overdue time, `state.next`, is handled.
         rules.former = try? Timetable(state.timetable)
         tell(.differs, "the timetable changes from \(state.timetable) to \(rules.timetable)")
         return rules
     }
 
-    /// Reads what operators have asked for, and leaves a watch for ``sleep(until:_:)``.
+    /// Reads the control node, creating it if necessary, and sets a watch that wakes ``sleep(until:_:)``.
     private func readOrders(_ attempt: Attempt) async throws(ZooKeeperError) -> Orders {
         let node = try await attempt.repeating { () throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
@@ -119,7 +122,8 @@ struct Scheduler: Sendable {
         return Orders(control: try ScheduleControl(node, at: controlPath), version: node.stat.version)
     }
 
-    /// - Returns: whether an operator may have asked for something; `nil` if the scheduler is to end.
+    /// Sleeps until `end` or until a watch fires. Returns whether the control node may have changed; `nil` at a
+    /// shutdown.
     private func sleep(until end: Instant, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool? {
         try await Duty.unless(closing) { () async throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
@@ -162,10 +166,10 @@ struct Scheduler: Sendable {
         return outcome
     }
 
-    /// Whether another host is to try its luck.
+    /// Returns whether to hand over to a standby, because the job has failed too often in a row on this host.
     private func handsOver(after failures: Int) async -> Bool {
         guard let limit = schedule.handOverAfter, failures >= max(1, limit), closing.value == nil else { return false }
-        // Who cannot find out keeps the duty, and asks again after the next failure.
+        // If the listing fails, stay active and check again after the next failure.
         guard let names = try? await client.children(of: schedule.schedulers.path).names,
             names.compactMap(ContenderName.init).count > 1
         else { return false }
@@ -173,7 +177,7 @@ struct Scheduler: Sendable {
         return true
     }
 
-    /// Times of a pause are no news.
+    /// Reports skipped due times to the instruments, except those skipped during a pause, which are expected.
     private func tellSkipped(_ records: [Schedule.Record]) {
         for record in records where record.outcome != .running && !record.isSkipped(because: .paused) {
             tell(.skipped, record.reason)
@@ -184,7 +188,8 @@ struct Scheduler: Sendable {
         client.tell(RecipeEvent(kind, of: Self.recipe, at: schedule.path, reason: reason))
     }
 
-    /// Writes a decision together with what is left of the orders; `nil` if an operator came in between.
+    /// Atomically writes the new state and the operators' remaining requests. Returns `nil` if an operator has changed
+    /// the control node since it was read.
     private func write(
         _ state: ScheduleState, over stat: Stat, heeding orders: Orders, leaving rest: ScheduleControl
     ) async throws(ZooKeeperError) -> Written? {
@@ -214,7 +219,8 @@ struct Scheduler: Sendable {
             } catch {
                 try await attempt.recover(from: error)
             }
-            // No successor can have written the same claim: its first write claims nothing.
+            // The reply was lost. If the next version holds these bytes, the write was applied: a successor cannot have
+            // claimed the same run, because its first write claims nothing.
             let node = try await attempt.repeating { () throws(ZooKeeperError) in try await client.data(at: path) }
             if node.stat.version == stat.version &+ 1, node.bytes == bytes {
                 return Written(stat: node.stat, moment: sent)

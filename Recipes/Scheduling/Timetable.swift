@@ -7,34 +7,35 @@ public import ConclaveCore
 /// let often = try Timetable(every: .seconds(90))
 /// ```
 ///
-/// When the clocks change, an expression that names hour and minute is due once: a time that is left out comes with the
-/// change, and a time that comes twice counts the first time. An expression whose hour or minute begins with `*` follows
-/// the clock as it is. Source: cron(8) of Vixie cron.
+/// When the clocks change, an expression with a fixed hour and minute is due once. A skipped local time is due at the
+/// moment of the change, and a repeated local time is due at its first occurrence. An expression whose hour or minute
+/// begins with `*` simply follows the local clock. Source: cron(8) of Vixie cron.
 public struct Timetable: Hashable, Sendable, CustomStringConvertible {
     private enum Form: Hashable, Sendable {
         case cron(CronExpression, Zone)
         case interval(milliseconds: Int64)
     }
 
-    /// From 1970 to the end of the year 9999, in milliseconds.
+    /// The supported range of times in milliseconds, from 1970 to the end of the year 9999.
     static let times: ClosedRange<Int64> = 0...253_402_300_799_999
 
     private let form: Form
     /// The expression and its zone, `0 3 * * * Europe/Berlin`, or the interval, `@every 90s`.
     public let description: String
 
-    /// The times of a cron expression; <doc:CronSchedules> has its form.
+    /// Parses a cron expression; <doc:CronSchedules> describes the syntax.
     ///
     /// - Parameters:
-    ///   - expression: minute, hour, day, month and weekday, with seconds in front if you like. It may name its zone, after
-    ///     `CRON_TZ=` in front or as its last word. Every ``description`` is taken, so `@every 90s` too.
-    ///   - timeZone: a name of the system's database, which is read now, or a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`.
-    /// - Throws: `badArguments`, which says what is wrong; also for a day that never comes.
+    ///   - expression: minute, hour, day, month and weekday, optionally preceded by seconds. It may name its time zone,
+    ///     in a leading `CRON_TZ=` or as its last word. Any ``description`` is accepted, including `@every 90s`.
+    ///   - timeZone: a name in the system's time zone database, which is read now, or a rule such as
+    ///     `CET-1CEST,M3.5.0,M10.5.0/3`.
+    /// - Throws: `badArguments`, with an explanation, if the expression is invalid or matches no date.
     public init(_ expression: String, timeZone: String = "UTC") throws(ZooKeeperError) {
         try self.init(expression, zone: timeZone == "UTC" ? nil : timeZone)
     }
 
-    /// - Parameter zone: `nil` if none was asked for beside the expression.
+    /// Parses an expression. `zone` is `nil` if the caller gave no separate time zone.
     package init(_ expression: String, zone: String?) throws(ZooKeeperError) {
         let interval: Duration
         do throws(TimetableProblem) {
@@ -62,7 +63,8 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
         self.description = description
     }
 
-    /// The multiples of an interval since 1970, so that all machines mean the same times.
+    /// Creates a timetable that is due at every multiple of the interval since 1970, so that all machines agree on the
+    /// times.
     ///
     /// - Throws: `badArguments` for less than a millisecond.
     public init(every interval: Duration) throws(ZooKeeperError) {
@@ -74,7 +76,8 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
         description = "@every " + (milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms")
     }
 
-    /// The first due time after a moment, both in milliseconds since 1970; `nil` if there is none before the year 10000.
+    /// The first due time after a moment, both in milliseconds since 1970; `nil` if there is none before the year
+    /// 10000.
     public func next(afterMilliseconds moment: Int64) -> Int64? {
         let moment = min(max(moment, -1), Self.times.upperBound)
         let next: Int64? =
@@ -86,18 +89,20 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
         return next.flatMap { Self.times.contains($0) ? $0 : nil }
     }
 
-    /// The next so many due times after a moment, all in milliseconds since 1970; fewer if the year 10000 comes first.
+    /// Returns the next `count` due times after a moment, in milliseconds since 1970; fewer if the year 10000 comes
+    /// first.
     public func next(_ count: Int, afterMilliseconds moment: Int64) -> [Int64] {
         Array(sequence(first: moment) { next(afterMilliseconds: $0) }.dropFirst().prefix(max(0, count)))
     }
 
-    /// How many seconds the clocks of its zone are ahead of UTC at a moment.
+    /// Returns how many seconds the timetable's time zone is ahead of UTC at a moment.
     package func offsetSeconds(atMilliseconds moment: Int64) -> Int64 {
         guard case .cron(_, let zone) = form else { return 0 }
         return zone.period(at: moment.dividedDown(by: 1_000)).offset
     }
 
-    /// The last due time of a stretch that begins with one. By halving, so that a long outage costs no more than a short one.
+    /// Returns the last due time in a range that starts at a due time. Uses binary search, so that catching up after a
+    /// long outage stays cheap.
     func last(in stretch: ClosedRange<Int64>) -> Int64 {
         var (last, end) = (stretch.lowerBound, stretch.upperBound)
         while last < end {
@@ -107,7 +112,8 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
         return last
     }
 
-    /// In seconds. Goes from one change of the clocks to the next.
+    /// Returns the first match at or after `start`, in seconds since 1970. Searches one period of constant UTC offset
+    /// at a time.
     private static func first(of cron: CronExpression, in zone: Zone, from start: Int64) -> Int64? {
         var start = start
         while start <= times.upperBound / 1_000 {
@@ -115,7 +121,8 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
             var shown = start + period.offset
             let change = period.times.lowerBound
             if cron.isFixedTime, change > 0 {
-                // Fixed times go on from what the clocks showed when they were set.
+                // For fixed times, resume from the local time just before the clocks changed, so that no time is
+                // skipped or repeated.
                 let shownBefore = change + zone.period(at: change - 1).offset
                 shown = start == change ? shownBefore : max(shown, shownBefore)
             }

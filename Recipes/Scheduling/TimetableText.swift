@@ -1,10 +1,10 @@
 import ConclaveCore
 
-/// A timetable as people write it, taken apart: the zone may stand before the expression or behind it.
+/// Splits a timetable's text into the expression and the time zone, which may come before or after the expression.
 ///
 /// - Source: `CRON_TZ=` of cronie, and `TZ=` as Kubernetes' cron library takes it.
 struct TimetableText {
-    /// With one blank between its words.
+    /// The expression without the zone, with its words separated by single spaces.
     let expression: String
     let zone: String?
 
@@ -20,7 +20,7 @@ struct TimetableText {
         zone = zones.first
     }
 
-    /// The time of `@every 90s`; `nil` for another kind of expression.
+    /// Returns the interval of an expression such as `@every 90s`; `nil` for any other kind of expression.
     func interval() throws(TimetableProblem) -> Duration? {
         let words = expression.lowercased().split(separator: " ")
         guard words.first == "@every" else { return nil }
@@ -34,7 +34,7 @@ struct TimetableText {
         guard let last = words.last, last.first == "<" || last.first?.isLetter == true else { return false }
         if words[0].hasPrefix("@") { return words.count == (words[0].lowercased() == "@every" ? 3 : 2) }
         guard words.count == 6 else { return words.count == 7 }
-        // The sixth word may be a weekday, or a mistyped one.
+        // The sixth word may be a weekday, possibly mistyped, so treat it as a zone only if it looks like one.
         guard (try? CronField(last.lowercased()[...], .weekday)) == nil else { return false }
         return last.split(separator: "/").dropFirst().first?.first?.isLetter == true
             || (try? Zone.named(String(last))) != nil

@@ -2,13 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 
 extension Zone {
-    /// The files of real zones have a few kilobytes.
+    /// The maximum number of bytes to read from a zone file. Real zone files have a few kilobytes.
     private static let fileLimitBytes = 1 << 18
 
-    /// A zone of the system's database, or a rule with daylight saving as the variable `TZ` has it.
+    /// Loads a zone from the system's database, or parses a daylight saving rule in the syntax of the `TZ` variable.
     static func named(_ name: String) throws(TimetableProblem) -> Zone {
         if ["UTC", "ETC/UTC"].contains(name.uppercased()) { return .utc }
-        // Not without its dates: POSIX reads "UTC+2" as two hours behind, which nobody means.
+        // Accept a rule only if it has transition dates. POSIX reads a plain "UTC+2" as two hours behind UTC, the
+        // opposite of what users intend.
         if name.contains(","), let rule = ZoneRule(name) { return Zone(rule) }
         let isName = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/_+-".contains($0)) }
         guard isName, name.first?.isLetter == true else {

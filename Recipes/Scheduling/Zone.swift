@@ -1,30 +1,31 @@
 import ConclaveCore
 
-/// How far the clocks of a place are ahead of UTC, at any time. All numbers are seconds.
+/// A time zone, which gives the offset from UTC at any time. All numbers are seconds.
 ///
-/// Read from the system's files, which its updates keep current. Foundation's time zones would link ICU into every program.
+/// Zones are read from the system's files, which system updates keep current. Using Foundation's time zones would link
+/// ICU into every program.
 ///
 /// - Source: RFC 8536, the Time Zone Information Format, version 2 and later.
 package struct Zone: Hashable, Sendable {
     struct Change: Hashable, Sendable {
         let time: Int64
-        /// From then on.
+        /// The offset from UTC that applies from `time` on.
         let offset: Int64
     }
 
-    /// A stretch of time in which the clocks are not set.
+    /// A range of time with a constant offset from UTC.
     struct Period {
         let times: Range<Int64>
         let offset: Int64
     }
 
-    /// Beyond every time that is asked for, and far from overflowing.
+    /// A stand-in for infinity: later than any supported time, but small enough that arithmetic cannot overflow.
     private static let eternity: Int64 = 1 << 60
     private static let largestOffset: Int64 = 26 * 3_600
 
-    /// In order; the first is before all times.
+    /// The changes of offset, in chronological order. The first entry precedes every supported time.
     private var changes = [Change(time: -eternity, offset: 0)]
-    /// What holds after the last change.
+    /// The recurring rule that applies after the last entry of `changes`.
     private var rule: ZoneRule?
 
     static let utc = Zone()
@@ -33,15 +34,16 @@ package struct Zone: Hashable, Sendable {
 
     init(_ rule: ZoneRule) { self.rule = rule }
 
-    /// `nil` if it is no such file, or one that counts leap seconds, which the machine's clock does not.
+    /// Parses a TZif file. Returns `nil` if the file is invalid, or if it counts leap seconds, which the system clock
+    /// does not.
     package init?(file: [UInt8]) {
         var reader = ByteReader(file)
-        // Throws only for a file that ends early.
+        // `read` throws only if the file is truncated.
         guard (try? read(&reader)) == true else { return nil }
     }
 
     private mutating func read(_ reader: inout ByteReader) throws(DecodingError) -> Bool {
-        // The same stands there twice: with times of four bytes, then of eight.
+        // The file holds its data twice, first with 4-byte and then with 8-byte times. Skip the first block.
         guard let short = try Counts(&reader) else { return false }
         try reader.skip(5 * short.changes + 6 * short.kinds + short.otherBytes)
         guard let counts = try Counts(&reader) else { return false }
@@ -78,15 +80,15 @@ package struct Zone: Hashable, Sendable {
         return Period(times: known[index].time..<end, offset: known[index].offset)
     }
 
-    /// The header of a block.
+    /// The header of a TZif data block, which gives the sizes of the block's tables.
     private struct Counts {
         let changes: Int
         let kinds: Int
-        /// Abbreviations and indicators.
+        /// The size of the zone abbreviations and the standard and UT indicators, which the parser skips.
         let otherBytes: Int
 
         init?(_ reader: inout ByteReader) throws(DecodingError) {
-            // "TZif"
+            // The magic number is "TZif" in ASCII.
             guard try reader.readInt32() == 0x545A_6966 else { return nil }
             try reader.skip(16)
             var counts: [Int] = []

@@ -1,15 +1,15 @@
 import ConclaveCore
 
-/// When the clocks of a zone change in any year: `CET-1CEST,M3.5.0,M10.5.0/3`. All numbers are seconds.
+/// A yearly daylight saving rule, such as `CET-1CEST,M3.5.0,M10.5.0/3`. All times and offsets are seconds.
 ///
 /// - Source: the variable `TZ` of POSIX, with the extensions of RFC 8536, 3.3.1.
 struct ZoneRule: Hashable, Sendable {
     private enum Day: Hashable, Sendable {
-        /// Week 5 is the last.
+        /// A weekday in the given week of a month. Week 5 means that weekday's last occurrence.
         case inMonth(Int, week: Int, weekday: Int)
-        /// From 1, without the 29th of February.
+        /// A day of the year from 1 to 365, never counting 29 February.
         case julian(Int)
-        /// From 0.
+        /// A day of the year from 0 to 365, counting 29 February in leap years.
         case counted(Int)
 
         func number(in year: Int64) -> Int64 {
@@ -27,7 +27,7 @@ struct ZoneRule: Hashable, Sendable {
 
     private struct Yearly: Hashable, Sendable {
         let day: Day
-        /// After midnight of UTC.
+        /// The time of the change, in seconds after midnight UTC on `day`.
         let time: Int64
         let offset: Int64
     }
@@ -49,7 +49,7 @@ struct ZoneRule: Hashable, Sendable {
         yearly = [begin, end]
     }
 
-    /// In order, from well before a year to well after it.
+    /// Returns the changes of offset from two years before `year` to two years after it, in chronological order.
     func changes(around year: Int64) -> [Zone.Change] {
         var changes: [Zone.Change] = []
         for year in year - 2...year + 2 {
@@ -61,7 +61,7 @@ struct ZoneRule: Hashable, Sendable {
         return changes.sorted { $0.time < $1.time }
     }
 
-    /// Takes an abbreviation and the number behind it, which may be empty.
+    /// Consumes a zone abbreviation and the offset after it, and returns the offset's text, which may be empty.
     private static func afterName(_ rest: inout Substring) -> Substring? {
         let length = rest.first == "<" ? rest.prefix { $0 != ">" }.count + 1 : rest.prefix { $0.isLetter }.count
         guard length >= 3 else { return nil }
@@ -70,7 +70,7 @@ struct ZoneRule: Hashable, Sendable {
         return number
     }
 
-    /// `[-]hours[:minutes[:seconds]]`
+    /// Parses `[-]hours[:minutes[:seconds]]` into seconds. `hours` is the largest hour allowed.
     private static func seconds(_ text: Substring, hours: Int) -> Int64? {
         let isNegative = text.first == "-"
         guard let parts = numbers(text.dropFirst(isNegative ? 1 : 0), ":", [0...hours, 0...59, 0...59]) else {
@@ -95,7 +95,7 @@ struct ZoneRule: Hashable, Sendable {
         return .inMonth(parts[0], week: parts[1], weekday: parts[2])
     }
 
-    /// At least one, and at most as many as there are ranges.
+    /// Parses one to `ranges.count` numbers separated by `mark`. Returns `nil` unless each number lies in its range.
     private static func numbers(_ text: Substring, _ mark: Character, _ ranges: [ClosedRange<Int>]) -> [Int]? {
         let numbers = text.split(separator: mark, omittingEmptySubsequences: false).map { Int($0) ?? -1 }
         return numbers.count <= ranges.count && zip(ranges, numbers).allSatisfy({ $0.contains($1) }) ? numbers : nil

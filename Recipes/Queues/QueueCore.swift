@@ -4,14 +4,6 @@ import ConclaveSystem
 import RecipeLayouts
 import Synchronization
 
-/// A search for free items that is in progress. Concurrent callers share it.
-struct SharedSearch {
-    let number: Int
-    /// Tells all waiting callers whether the search found a free item.
-    let outcome = OneShot<Result<Bool, ZooKeeperError>>()
-    var waiters = 0
-}
-
 /// The implementation of the FIFO, priority and delay queues for one session.
 ///
 /// A put creates sequential nodes. A take deletes an item, and a claim creates an ephemeral node that reserves the item
@@ -19,7 +11,7 @@ struct SharedSearch {
 /// of items that were read ahead, and then race other clients with a conditional transaction. Puts and takes also write
 /// a *mark* (``QueueMark``), from which the client learns the outcome after a lost reply.
 final class QueueCore<Item: QueueItem>: Sendable {
-    struct State: ~Copyable {
+    private struct State: ~Copyable {
         var window: QueueWindow
         /// Identifies the queue node from which the window was filled; `nil` before the first search.
         var incarnation: QueueIncarnation?
@@ -31,15 +23,15 @@ final class QueueCore<Item: QueueItem>: Sendable {
         let random: RuntimeRandom
     }
 
-    let marks: QueueMarkPool
+    private let marks: QueueMarkPool
     let client: ZooKeeperClient
     let settings: QueueSettings
     let nodes: QueueNodes
-    let takers: Contenders
-    let putters: Contenders
-    let producer: QueueProducer
-    let listing: QueueListing
-    let state: Mutex<State>
+    private let takers: Contenders
+    private let putters: Contenders
+    private let producer: QueueProducer
+    private let listing: QueueListing
+    private let state: Mutex<State>
 
     init(_ client: ZooKeeperClient, _ settings: QueueSettings) {
         self.client = client
@@ -71,7 +63,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Returns the `Stat` of the queue's node and its number of pins, 0 or 1. A pin is not an item, but a child that
     /// keeps a value stored in the node from being removed; see ``LastingNode``.
-    func look() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
+    private func look() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
         let queue = try await client.exists(nodes.items)
         // Skip the request for the pin if the node was never written and no listing has shown one. Such a node has a
         // pin only if a writer stopped between pinning and writing.
@@ -81,6 +73,896 @@ final class QueueCore<Item: QueueItem>: Sendable {
         let pin = try await client.exists(NodePath.text(of: LastingNode.pinName, below: nodes.items))
         return (queue, pin == nil ? 0 : 1)
     }
+
+    // MARK: - Putting
+
+    /// The maximum number of items in one transaction. `batchBytes` limits their total size.
+    private static var batchLimit: Int { RecipeLimits.putBatch.value }
+    private static var batchBytes: Int { RecipeLimits.putBatchBytes.value }
+
+    /// Returns the name prefix of items that are put at `place`. Throws if the queue's layout cannot express that
+    /// place.
+    func prefix(for place: ItemPlace) throws(ZooKeeperError) -> String {
+        if let prefix = settings.layout.prefix(for: place) { return prefix }
+        throw ZooKeeperError(
+            .badArguments, path: settings.path, message: "the layout of this queue has no place \(place)")
+    }
+
+    /// Puts items in order, in transactions of at most a hundred.
+    ///
+    /// - Parameter rest: the payloads still to put. Each batch is removed from it once that batch is in the queue.
+    /// - Returns: `false` if a non-blocking call found the queue full. Earlier batches stay in the queue.
+    func put(
+        _ rest: inout ArraySlice<[UInt8]>, prefix: String, _ patience: QueuePatience
+    ) async throws(ZooKeeperError) -> Bool {
+        let path = NodePath.text(of: prefix, below: nodes.items)
+        let (deadline, waits) = (deadline(patience), patience.waits)
+        var countLimit = min(Self.batchLimit, settings.limit ?? .max)
+        while !rest.isEmpty {
+            var batch: [WriteOperation] = []
+            var bytes = 0
+            for payload in rest.prefix(countLimit) {
+                guard batch.isEmpty || bytes + payload.count <= Self.batchBytes else { break }
+                batch.append(.create(path, payload, mode: .persistentSequential, acl: settings.acl))
+                bytes += payload.count
+            }
+            let creates = batch
+            do throws(ZooKeeperError) {
+                let isPut = try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> Bool in
+                    try await self.put(creates, waits: waits, expiry)
+                }
+                guard isPut else { return false }
+            } catch {
+                guard error.code == .badArguments, !(error.underlying is UnknownOutcome) else { throw error }
+                guard creates.count > 1 else { throw refusal(of: rest.first?.count ?? 0, error) }
+                // The batch may exceed these servers' request size limit although each item fits, so halve the batch.
+                countLimit = creates.count / 2
+                continue
+            }
+            rest = rest.dropFirst(creates.count)
+        }
+        return true
+    }
+
+    private func refusal(of bytes: Int, _ error: ZooKeeperError) -> ZooKeeperError {
+        ZooKeeperError(
+            error.code, path: settings.path, message: "an item of \(bytes) bytes was not put: \(error.message)",
+            underlying: error.underlying)
+    }
+
+    private func put(
+        _ creates: [WriteOperation], waits: Bool, _ expiry: Expiry
+    ) async throws(ZooKeeperError) -> Bool {
+        do throws(ZooKeeperError) {
+            if try await putIfRoom(creates, insists: !waits, expiry) { return true }
+            guard waits else { return false }
+            // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
+            let place = try await standInLine(putters)
+            defer { place.abandon() }
+            repeat {
+                try await waitForRoom(for: creates.count)
+            } while try await !putIfRoom(creates, insists: true, expiry)
+            return true
+        } catch {
+            throw explained(error, expiry)
+        }
+    }
+
+    /// Puts items in one transaction, exactly once as long as the session lives. Returns `false` if there is no room.
+    ///
+    /// - Parameter insists: see ``QueueProducer/admit(_:limit:at:insists:look:)``.
+    private func putIfRoom(
+        _ creates: [WriteOperation], insists: Bool, _ expiry: Expiry
+    ) async throws(ZooKeeperError) -> Bool {
+        try await awaitConnection()
+        var isFirst = false
+        let hasRoom = try await producer.admit(
+            creates.count, limit: settings.limit, at: settings.path, insists: insists
+        ) {
+            () async throws(ZooKeeperError) in
+            let look = try await lookSurely()
+            isFirst = look.queue == nil
+            return look
+        }
+        guard hasRoom else { return false }
+        var sequence: Int32?
+        defer { producer.finish(creates.count, sequence: sequence) }
+        do throws(ZooKeeperError) {
+            let put = QueuePut(
+                key: .init(path: NodeName(settings.path), acl: settings.acl), creates: creates, isFirst: isFirst)
+            if let last = try await CallBatcher.run(put, with: client, { await self.put($0) }) {
+                sequence = last
+                return true
+            }
+        } catch {
+            guard error.code == .cancelled, expiry.isSet else { throw error }
+            throw ZooKeeperError(
+                .operationTimeout, path: settings.path,
+                message: "no answer came in time; the outcome is unknown")
+        }
+        throw ZooKeeperError(.cancelled, path: settings.path)
+    }
+
+    /// Puts the items of several calls in one transaction. If the servers reject it, retries each call separately.
+    private func put(_ tickets: [BatchTicket<QueuePut>]) async {
+        let padding = QueueRoom.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
+        var sent = tickets
+        do throws(ZooKeeperError) {
+            // The session may have ended while this batch waited for earlier ones. Failing before anything is sent lets
+            // the callers retry on the next session.
+            try await awaitConnection()
+            let results = try await performOnce(padding: padding, isFirst: tickets.contains(where: \.call.isFirst)) {
+                sent = tickets.filter(\.isAwaited)
+                return sent.flatMap(\.call.creates)
+            }
+            var sequence: Int32?
+            if case .created(let path, _)? = results?.last { sequence = ContenderName(path)?.sequence }
+            for ticket in sent { ticket.answer(.success(sequence)) }
+        } catch {
+            if sent.count > 1, !error.isOutcomeUnknown, !error.isSessionOver, !(error.underlying is UnknownOutcome) {
+                for ticket in sent where ticket.isAwaited { await put([ticket]) }
+            } else {
+                for ticket in sent { ticket.answer(.failure(error)) }
+            }
+        }
+        for ticket in tickets where !ticket.isAwaited { ticket.answer(.failure(ZooKeeperError(.cancelled))) }
+    }
+
+    /// Reads the `Stat` and pin count of the queue's node, retrying after lost connections.
+    private func lookSurely() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
+        try await makeAttempt().repeating { () async throws(ZooKeeperError) in try await look() }
+    }
+
+    // MARK: - Taking and claiming
+
+    /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
+    func take(upTo count: Int, _ patience: QueuePatience) async throws(ZooKeeperError) -> [Item]? {
+        guard count > 0 else { return [] }
+        return try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> [Item]? in
+            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
+                try await self.takeNow(upTo: count, sighting)?.map(\.item)
+            }
+        }
+    }
+
+    /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
+    func claim(_ patience: QueuePatience) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
+        try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> QueueDelivery<Item>? in
+            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
+                try await self.claimNow(sighting)
+            }
+        }
+    }
+
+    /// Calls `getNow` until it returns a value, waiting in the line of consumers between attempts. If `waits` is false,
+    /// tries only once.
+    private func get<Got: Sendable>(
+        waits: Bool, _ expiry: Expiry, _ getNow: (QueueSighting?) async throws(ZooKeeperError) -> Got?
+    ) async throws(ZooKeeperError) -> Got? {
+        var place: Hold?
+        var sighting: QueueSighting?
+        defer { place?.abandon() }
+        do throws(ZooKeeperError) {
+            while true {
+                if let got = try await getNow(sighting.take()) { return got }
+                guard waits else { return nil }
+                if place?.isLive != true { place = try await standInLine(takers) }
+                sighting = try await waitForItem()
+                // There is an item for the next waiter too, so leave the line now and let that waiter proceed in
+                // parallel.
+                if sighting?.hasSeveral == true {
+                    place?.abandon()
+                    place = nil
+                }
+            }
+        } catch {
+            throw explained(error, expiry)
+        }
+    }
+
+    /// Takes free items in one transaction; `nil` if there are none.
+    private func takeNow(upTo count: Int, _ sighting: QueueSighting?) async throws(ZooKeeperError) -> [QueueGot<Item>]?
+    {
+        while true {
+            var drawn = try await draw(upTo: count, claims: false, from: sighting)
+            if drawn.isEmpty { return nil }
+            while !drawn.isEmpty {
+                let chosen = drawn
+                let taken = try await settle(&drawn) { () async throws(ZooKeeperError) in
+                    let removals = chosen.flatMap { self.nodes.removal(of: $0.candidate, acl: self.settings.acl) }
+                    _ = try await self.performOnce(taking: chosen.map(\.candidate)) { removals }
+                    return chosen
+                }
+                if let taken { return taken }
+            }
+        }
+    }
+
+    /// Claims a free item; `nil` if there is none.
+    private func claimNow(_ sighting: QueueSighting?) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
+        while true {
+            var drawn = try await draw(upTo: 1, claims: true, from: sighting)
+            if client.scopes.isClosing {
+                // The client is closing, so the item would not be processed, yet a claim would count as a delivery.
+                state.withLock { $0.window.giveBack(drawn.map(\.candidate)) }
+                throw ZooKeeperError.closing(at: settings.path)
+            }
+            guard let got = drawn.first else { return nil }
+            do throws(ZooKeeperError) {
+                let zxid = try await settle(&drawn) { () async throws(ZooKeeperError) in
+                    try await self.claim(got.candidate)
+                }
+                if let zxid { return QueueDelivery(got, claimed: zxid, core: self) }
+            } catch {
+                // Another library has put an item so large that the claim exceeds the request size limit. Skip it; it
+                // can only be taken.
+                guard error.code == .badArguments, !QueueClaiming.refusesLargeItems else { throw error }
+                state.withLock { $0.window.passOver(got.candidate) }
+            }
+        }
+    }
+
+    /// Runs a transaction that takes, claims or moves the drawn items, and records the outcome in the window.
+    ///
+    /// - Returns: `nil` if another client got one of the items first. That item is then removed from `drawn`.
+    private func settle<R: Sendable>(
+        _ drawn: inout [QueueGot<Item>], _ transaction: @escaping @Sendable () async throws(ZooKeeperError) -> R
+    ) async throws(ZooKeeperError) -> R? {
+        do throws(ZooKeeperError) {
+            let result = try await client.runToEnd(transaction)
+            state.withLock { state in
+                for got in drawn { state.window.settleWon(got.candidate) }
+            }
+            return result
+        } catch {
+            guard let place = drawn.firstIndex(where: { nodes.isLost($0.candidate, to: error) }) else {
+                state.withLock { $0.window.giveBack(drawn.map(\.candidate)) }
+                throw error
+            }
+            let lost = drawn.remove(at: place)
+            state.withLock { $0.window.settleLost(lost.candidate) }
+            return nil
+        }
+    }
+
+    /// Claims a free item, and returns the zxid that created the claim.
+    private func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> Zxid {
+        let id = AttemptID(drawnBy: client)
+        let path = nodes.claim(candidate.name)
+        let operations = nodes.claiming(
+            of: candidate, QueueClaim.data(id, identity: settings.identity), acl: settings.acl)
+        // True from the moment the claim is sent until it is certain that the claim was not created.
+        var mayHave = false
+        do throws(ZooKeeperError) {
+            while true {
+                do throws(ZooKeeperError) {
+                    var zxid = mayHave ? try await client.trace(of: id, at: path)?.czxid : nil
+                    if zxid == nil {
+                        mayHave = true
+                        let results = try await perform(operations, on: [candidate])
+                        guard case .dataSet(let stat)? = results.last else {
+                            throw ZooKeeperError(.protocolViolation, path: path)
+                        }
+                        zxid = stat.mzxid
+                    }
+                    // Return the claim only while the session is certainly alive. Otherwise reconnect and look for the
+                    // claim again.
+                    if let zxid, client.isHolding { return zxid }
+                    throw ZooKeeperError(.connectionLoss, path: path)
+                } catch {
+                    mayHave = error.isOutcomeUnknown || error.code.isWorthReconnecting
+                    try await recover(from: error)
+                }
+            }
+        } catch {
+            if mayHave, !error.isSessionOver {
+                client.cleaner.start { client throws(ZooKeeperError) in
+                    try await client.sync(path)
+                    if try await client.trace(of: id, at: path) != nil { try await client.deleteIfPresent(path) }
+                }
+            }
+            throw error
+        }
+    }
+
+    // MARK: - Reading ahead
+
+    /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
+    /// item is free. Undeliverable items are moved to the dead letters.
+    ///
+    /// - Parameters:
+    ///   - claims: whether the caller will claim the items. If so, the search skips claimed items before it reads them,
+    ///     and the delivery limit applies.
+    ///   - sighting: the listing that ended the caller's wait. The search uses it in place of its first listing.
+    func draw(upTo count: Int, claims: Bool, from sighting: QueueSighting? = nil) async throws(ZooKeeperError)
+        -> [QueueGot<Item>]
+    {
+        try await awaitConnection()
+        let earlier = state.withLock { state in
+            if state.incarnation?.isCurrent == false {
+                state.incarnation = nil
+                state.window.reset()
+            }
+            state.draws += 1
+            return state.window.searches
+        }
+        var sighting = sighting
+        while true {
+            let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
+            if candidates.isEmpty {
+                let (number, hasFound) = try await readAhead(upTo: count, claims: claims, sighting.take())
+                // A search that began before this call may have missed items put since then, so it does not prove the
+                // queue empty.
+                guard hasFound || number <= earlier else { return [] }
+            } else {
+                let drawn = try await sort(candidates, claims: claims)
+                if !drawn.isEmpty { return drawn }
+            }
+            try await awaitConnection()
+        }
+    }
+
+    /// Starts a search for free items, or joins the search in progress, and waits for its result.
+    ///
+    /// - Returns: the serial number of the search, and whether it found a free item.
+    private func readAhead(
+        upTo count: Int, claims: Bool, _ sighting: QueueSighting?
+    ) async throws(ZooKeeperError) -> (Int, Bool) {
+        var seen: QueueSighting?
+        let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
+            defer { state.search?.waiters += 1 }
+            if let shared = state.search { return (shared, nil, false) }
+            if state.incarnation == nil { state.window.reset() }
+            // Reuse the caller's listing only if no other draw has begun since. Such a draw may share this search, and
+            // needs a listing made after its own start.
+            if sighting?.draws == state.draws - 1 { seen = sighting }
+            var random = state.random
+            let search = state.window.search(for: count, using: &random)
+            let shared = SharedSearch(number: state.window.searches)
+            state.search = shared
+            return (shared, search, state.incarnation == nil)
+        }
+        if let search {
+            // The search has its own task, so that cancelling one caller does not stop it for the other callers.
+            Task(executorPreference: client.runtime.executor) { [self, seen] in
+                shared.outcome.fire(await run(search, seen, claims: claims, isFirst: isFirst))
+            }
+        }
+        // The wait throws only when the task is cancelled.
+        if let outcome = try? await shared.outcome.wait() { return (shared.number, try outcome.get()) }
+        state.withLock { state in
+            if state.search?.number == shared.number {
+                state.search?.waiters -= 1
+            } else if settings.ordering != .arrival {
+                state.window.giveBack([])
+            }
+        }
+        throw ZooKeeperError(.cancelled, path: settings.path)
+    }
+
+    /// Runs a search, stores its results in the window, and returns whether it found a free item.
+    ///
+    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. It is then read concurrently with the
+    ///   search.
+    private func run(
+        _ search: QueueSearch, _ sighting: QueueSighting?, claims: Bool, isFirst: Bool
+    ) async -> Result<Bool, ZooKeeperError> {
+        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
+        // before it is taken.
+        async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
+        let result: Result<QueueSearch, ZooKeeperError>
+        do throws(ZooKeeperError) {
+            result = .success(try await complete(search, sighting, claims: claims))
+        } catch {
+            result = .failure(error)
+        }
+        let incarnation = await look
+        state.withLock { state in
+            if let incarnation { state.incarnation = incarnation }
+            // In a priority or delay queue a new item can come first, so a result that no caller waits for would be
+            // stale by the next draw.
+            let isWanted = settings.ordering == .arrival || state.search?.waiters != 0
+            if isWanted, case .success(let search) = result { state.window.learn(search) }
+            state.search = nil
+        }
+        return result.map { !$0.found.isEmpty }
+    }
+
+    /// Reads items until a free one is found, trying cached names before it lists the queue. Lists the claims only when
+    /// they can affect the result.
+    private func complete(
+        _ start: QueueSearch, _ sighting: QueueSighting?, claims: Bool
+    ) async throws(ZooKeeperError) -> QueueSearch {
+        let now = client.runtime.wallTime.milliseconds
+        var (search, knowsClaims) = (start, false)
+        if let sighting {
+            search.list(sighting.free)
+            search.learnFirst(sighting.first)
+            knowsClaims = true
+        }
+        while search.found.isEmpty {
+            do throws(ZooKeeperError) {
+                let names = search.next(now: now)
+                if !names.isEmpty {
+                    search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
+                    // An item with version 0 was never delivered, so it cannot have a claim.
+                    guard !knowsClaims, search.found.contains(where: { $0.version != 0 }) else { continue }
+                } else {
+                    if search.hasListedAll { break }
+                    search.list(try await listing.names(all: search.hasListed, with: client))
+                    knowsClaims = false
+                    guard claims, !search.names.isEmpty else { continue }
+                }
+                search.leaveOut(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
+                knowsClaims = true
+            } catch {
+                try await recover(from: error)
+                (search, knowsClaims) = (start, false)
+            }
+        }
+        return search
+    }
+
+    /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item
+    /// that cannot be decoded, or has reached the delivery limit, goes to the dead letters.
+    private func sort(_ candidates: [QueueCandidate], claims: Bool) async throws(ZooKeeperError) -> [QueueGot<Item>] {
+        let deliveryLimit = claims ? settings.deliveryLimit ?? .max : .max
+        var usable: [QueueGot<Item>] = []
+        for (place, candidate) in candidates.enumerated() {
+            let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
+            // The decoding error is dropped, because a reader of the dead letters can reproduce it from the bytes.
+            if contents.count == 1, candidate.version < deliveryLimit, let item = try? Item(queueBytes: contents[0]) {
+                usable.append(QueueGot(item: item, candidate: candidate, bytes: contents[0]))
+                continue
+            }
+            do {
+                if contents.count > 1 {
+                    try await part(candidate, contents)
+                } else {
+                    try await bury(candidate, contents)
+                }
+            } catch {
+                let untried = usable.map(\.candidate) + candidates[place...]
+                state.withLock { $0.window.giveBack(untried) }
+                throw error
+            }
+        }
+        return usable
+    }
+
+    // MARK: - Waiting for an item or for room
+
+    /// Joins a first-in, first-out line of waiters, and returns on reaching its head. Only the head watches the queue,
+    /// so a change wakes one client.
+    private func standInLine(_ line: Contenders) async throws(ZooKeeperError) -> Hold {
+        guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
+            preconditionFailure("whoever waits without limit gets a place or an error")
+        }
+        return hold
+    }
+
+    /// Waits until the queue has room for `count` items.
+    private func waitForRoom(for count: Int) async throws(ZooKeeperError) {
+        let attempt = makeAttempt()
+        while true {
+            do throws(ZooKeeperError) {
+                if let limit = settings.limit, limit > RecipeLimits.longListing.value,
+                    let watch = try await OptionalWatches(of: client).watchRecursively(nodes.items)
+                {
+                    return try await wait(untilAtMost: limit - count, watch, attempt)
+                }
+                let names = try await attempt.watchChildren(of: nodes.items).names
+                let present = names.count { $0 != LastingNode.pinName }
+                // Remember the pin, so that the next admission check also leaves it out of the item count.
+                if present < names.count { state.withLock { $0.hasSeenPin = true } }
+                if present + count <= settings.limit ?? .max { return }
+                _ = try await attempt.wait()
+            } catch {
+                if error.code == .noNode { return }
+                try await attempt.recover(from: error)
+            }
+        }
+    }
+
+    /// Waits until the queue holds at most `most` items. Uses a persistent watch and the child count, because setting a
+    /// one-shot child watch would transfer every name.
+    private func wait(
+        untilAtMost most: Int, _ watch: PersistentWatch, _ attempt: Attempt
+    ) async throws(ZooKeeperError) {
+        // If the watch has ended, return; the next call of `waitForRoom` sets a new one.
+        while (try? watch.takeUnread()) != nil, try await count() > most {
+            watch.whenUnread(attempt.bell)
+            _ = try await attempt.wait(upTo: QueueListing.recheck)
+        }
+    }
+
+    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.
+    ///
+    /// - Returns: the listing that shows the item; `nil` if the caller has to search beyond the head of a long queue.
+    private func waitForItem() async throws(ZooKeeperError) -> QueueSighting? {
+        let attempt = makeAttempt()
+        var foreseen: String?
+        while true {
+            do throws(ZooKeeperError) {
+                let draws = state.withLock { $0.draws }
+                let isLong = listing.isLong
+                let look = isLong ? try await lookAtLongQueue(attempt) : try await look(foreseen, attempt)
+                let ignored = state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] }
+                var free = look.items
+                free.names.removeAll { look.claimed.contains($0.text) }
+                let useful = ignored.isEmpty ? free.names : free.names.filter { !ignored.contains($0.text) }
+                let now = client.runtime.wallTime.milliseconds
+                let due = settings.ordering == .due ? useful.prefix { $0.rank <= now }.count : useful.count
+                if due > 0 { return QueueSighting(free: free, first: look.first, hasSeveral: due > 1, draws: draws) }
+                foreseen = look.nextName
+                try await renewIncarnation()
+                // Sleep for at most a minute, because the wall clock may be adjusted meanwhile.
+                let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
+                let limit = isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
+                _ = try await attempt.wait(upTo: limit)
+                // The listed head of the queue has no usable item, but more items follow it.
+                if free.isCut, useful.isEmpty { return nil }
+            } catch {
+                try await attempt.recover(from: error)
+            }
+        }
+    }
+
+    /// The items and claims that a waiting consumer has listed. Watches on them wake the consumer when they change.
+    private struct Look {
+        let items: QueueHead
+        let claimed: Set<NodeName>
+        var first: (name: String, node: NodeData)?
+        /// The name that the next item will get if its producer uses this client's layout.
+        var nextName: String?
+    }
+
+    /// Lists and watches the items and the claims in one round trip.
+    ///
+    /// - Parameter foreseen: the predicted name of a new item, whose data is read in the same round trip.
+    private func look(_ foreseen: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> Look {
+        while true {
+            var pipeline = Pipeline(client)
+            let items = pipeline.watchNames(below: nodes.items)
+            let claims = pipeline.watchNames(below: nodes.claims)
+            let first = foreseen.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
+            await pipeline.send()
+            guard let (children, change) = try await items.valueIfPresent() else {
+                // The node is persistent, because an empty container would be removed and its sequence numbers would
+                // restart.
+                try await attempt.makeParents(nodes.items, .persistent)
+                continue
+            }
+            attempt.arm(change, .children)
+            var look = Look(
+                items: listing.listed(children.names, with: client), claimed: try await claimed(claims, attempt))
+            // This read is speculative. If it fails, the search reads the item again and handles the error.
+            if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
+            if settings.ordering == .arrival, let prefix = settings.layout.prefix(for: .atTheEnd) {
+                look.nextName = prefix + ContenderName.digits(of: SequentialName.nextNumber(below: children.stat))
+            }
+            return look
+        }
+    }
+
+    private func lookAtLongQueue(_ attempt: Attempt) async throws(ZooKeeperError) -> Look {
+        var pipeline = Pipeline(client)
+        let claims = pipeline.watchNames(below: nodes.claims)
+        await pipeline.send()
+        let items = try await listing.names(all: false, with: client)
+        listing.whenChanged(attempt.bell)
+        return Look(items: items, claimed: try await claimed(claims, attempt))
+    }
+
+    /// Returns the names of the claimed items. Keeps the watch only if there are claims, since only the release of a
+    /// claim can free an item.
+    private func claimed(
+        _ answer: Pending<(children: Children, change: Watch)>, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Set<NodeName> {
+        guard let (children, change) = try await answer.valueIfPresent() else { return [] }
+        if !children.names.isEmpty { attempt.arm(change, .children) }
+        return Set(names: children.names)
+    }
+
+    /// Refreshes an outdated ``QueueIncarnation`` while the consumer is idle, so that the request does not delay the
+    /// next take.
+    private func renewIncarnation() async throws(ZooKeeperError) {
+        guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
+        let new = try await QueueIncarnation(at: nodes.items, client)
+        state.withLock { state in
+            guard state.search == nil, state.incarnation?.isCurrent == false else { return }
+            state.incarnation = new
+            state.window.reset()
+        }
+    }
+
+    // MARK: - Dead letters
+
+    /// Splits a node that holds several Curator items into one node for each, at the end of the queue. The items go to
+    /// the dead letters if the queue's sequence numbers are exhausted.
+    private func part(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
+        } catch let error where error.code == .sequenceExhausted {
+            try await bury(candidate, contents)
+        }
+    }
+
+    /// Moves an item to the dead letters. If their sequence numbers are exhausted, this client skips the item instead.
+    private func bury(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
+        } catch let error where error.code == .sequenceExhausted {
+            state.withLock { $0.window.passOver(candidate) }
+        }
+    }
+
+    private func move(
+        _ candidate: QueueCandidate, to path: String, _ payloads: [[UInt8]]
+    ) async throws(ZooKeeperError) {
+        let creates = payloads.map {
+            WriteOperation.create(path, $0, mode: .persistentSequential, acl: settings.acl)
+        }
+        do throws(ZooKeeperError) {
+            try await client.runToEnd { () async throws(ZooKeeperError) in
+                try await self.move([candidate], creates)
+            }
+        } catch {
+            // Ignore the error if the item has already been moved or taken, whether by this client or by another.
+            guard nodes.isLost(candidate, to: error) else { throw error }
+        }
+        state.withLock { $0.window.settleWon(candidate) }
+    }
+
+    /// Removes the candidates and performs `creates` in one transaction. Retrying after a lost reply is safe: if the
+    /// first transaction was applied, the candidates are gone and the retry fails.
+    private func move(
+        _ candidates: [QueueCandidate], _ creates: [WriteOperation]
+    ) async throws(ZooKeeperError) {
+        let operations = candidates.flatMap { nodes.removal(of: $0, acl: settings.acl) } + creates
+        while true {
+            do throws(ZooKeeperError) {
+                _ = try await perform(operations, on: candidates)
+                return
+            } catch {
+                try await recover(from: error)
+            }
+        }
+    }
+
+    /// Moves dead letters back into the queue as new items, oldest first.
+    ///
+    /// - Parameter place: the position, priority or due time that the items get.
+    /// - Returns: the number of items moved.
+    func retryDeadLetters(at place: ItemPlace, limit: Int?) async throws(ZooKeeperError) -> Int {
+        let prefix = try prefix(for: place)
+        let letters = deadLetters(with: client).core
+        // Fix the count now, so that this call does not retry items that become dead letters again while it runs.
+        let limit = min(limit ?? .max, try await letters.count())
+        let path = NodePath.text(of: prefix, below: nodes.items)
+        var count = 0
+        while count < limit {
+            guard QueueAdmission.hasNumbers(try await lookSurely().queue) else {
+                throw ZooKeeperError(.sequenceExhausted, path: settings.path)
+            }
+            let moved = try await letters.moveFirst(upTo: min(limit - count, Self.batchLimit)) { [settings] letter in
+                .create(path, settings.layout.data(for: letter), mode: .persistentSequential, acl: settings.acl)
+            }
+            guard moved > 0 else { break }
+            count += moved
+        }
+        return count
+    }
+
+    /// Atomically replaces up to `count` free items at the head with the nodes that `create` describes, and returns how
+    /// many were moved. Skips items that other clients get first.
+    private func moveFirst(
+        upTo count: Int, _ create: @escaping @Sendable ([UInt8]) -> WriteOperation
+    ) async throws(ZooKeeperError) -> Int {
+        var most = count
+        while true {
+            var drawn = try await draw(upTo: most, claims: true)
+            if drawn.isEmpty { return 0 }
+            while !drawn.isEmpty {
+                do throws(ZooKeeperError) {
+                    let letters = drawn
+                    let moved = try await settle(&drawn) { () async throws(ZooKeeperError) in
+                        try await self.move(letters.map(\.candidate), letters.map { create($0.bytes) })
+                        return letters.count
+                    }
+                    if let moved { return moved }
+                } catch {
+                    // The batch may exceed these servers' request size limit, so retry with half as many items.
+                    guard error.code == .badArguments, drawn.count > 1 else { throw error }
+                    most = drawn.count / 2
+                    drawn = []
+                }
+            }
+        }
+    }
+
+    // MARK: - Transactions
+
+    /// Creates an ``Attempt`` on demand. Only calls that wait or recover from an error need one.
+    private func makeAttempt() -> Attempt { Attempt(client, settings.path, settings.acl) }
+
+    /// Reconnects and syncs after a lost connection, and rethrows any other error.
+    private func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
+        try await makeAttempt().recover(from: error)
+    }
+
+    /// Performs a transaction, creating any missing parents of its new nodes.
+    ///
+    /// - Parameters:
+    ///   - wanted: the operations, evaluated again each time the transaction is sent.
+    ///   - candidates: the items that the transaction takes, claims or moves.
+    ///   - isFirst: whether the queue was found not to exist.
+    /// - Throws: `noNode` if a candidate's name now belongs to a different item; `sequenceExhausted`.
+    func perform(
+        _ wanted: @autoclosure () -> [WriteOperation], on candidates: [QueueCandidate] = [], isFirst: Bool = false
+    ) async throws(ZooKeeperError) -> [OperationResult] {
+        lazy var attempt = makeAttempt()
+        var operations = wanted()
+        var parents = QueueParents(for: operations, nodes, of: client, acl: settings.acl, areMissing: isFirst)
+        while true {
+            try await confirm(candidates)
+            do throws(ZooKeeperError) {
+                guard !parents.isEmpty else { return try await client.transaction(operations) }
+                var pipeline = Pipeline(client)
+                parents.provide(in: &pipeline)
+                let answer = pipeline.transaction(operations)
+                await pipeline.send()
+                defer { parents.found() }
+                return try await answer.value()
+            } catch {
+                guard let failed = operations.first(where: { $0.path == error.path }),
+                    case .create(let path, _, let mode, _) = failed, let parent = NodePath(path).parent
+                else { throw error }
+                // An exhausted sequence counter repeats its last number, so the create collides with an existing node.
+                if error.code == .nodeExists, mode.isSequential {
+                    throw ZooKeeperError(.sequenceExhausted, path: parent.text)
+                }
+                guard error.code == .noNode else { throw error }
+                try await parents.missed(parent.text, isNumbered: mode.isSequential, attempt)
+                operations = wanted()
+            }
+        }
+    }
+
+    /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.
+    private func confirm(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) {
+        let doubted = state.withLock { state in candidates.filter { state.incarnation?.contains($0) != true } }
+        guard !doubted.isEmpty else { return }
+        try await client.sync(nodes.items)
+        let found = try await client.dataOfMany(doubted.map { nodes.item($0.name) })
+        for (candidate, node) in zip(doubted, found) where node?.stat.czxid != candidate.created {
+            throw ZooKeeperError(.noNode, path: nodes.item(candidate.name))
+        }
+    }
+
+    /// Performs a transaction exactly once. The transaction also writes an attempt id to a ``QueueMark`` node, which
+    /// shows after a lost reply whether the transaction was applied.
+    ///
+    /// - Parameters:
+    ///   - padding: the number of bytes to add to the request; see ``QueueRoom``.
+    ///   - taking: the items that the transaction removes. If it was applied but the call is cancelled, they are
+    ///     restored in the background.
+    ///   - operations: called each time the transaction is sent.
+    /// - Returns: the results; `nil` if the transaction was applied but its reply was lost.
+    /// - Throws: an error with ``UnknownOutcome`` as its cause if the transaction may have been applied and the error
+    ///   code does not imply that.
+    private func performOnce(
+        padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
+    ) async throws(ZooKeeperError) -> [OperationResult]? {
+        var repair = taking.isEmpty ? nil : try client.reserveRepair(ofQueueAt: settings.path)
+        defer { repair.map(client.repairs.end) }
+        let id = AttemptID(drawnBy: client)
+        var mark = marks.take()
+        // True from the moment the transaction is sent until it is certain that it was not applied.
+        var mayBeDone = false
+        do throws(ZooKeeperError) {
+            while true {
+                var isSending = false
+                do throws(ZooKeeperError) {
+                    let isDone = mayBeDone ? try await client.trace(of: id, at: mark.path) != nil : false
+                    var results: [OperationResult]?
+                    if !isDone {
+                        (mayBeDone, isSending) = (true, true)
+                        let note = mark.write(id, padding: padding, acl: settings.acl)
+                        results = try await perform([note] + operations(), on: taking, isFirst: isFirst)
+                    }
+                    mark.exists = true
+                    marks.giveBack(mark)
+                    return results
+                } catch {
+                    // Only a rejection of the transaction proves that it was not applied. A failed read of the mark
+                    // proves nothing.
+                    if isSending {
+                        mayBeDone = error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver
+                    }
+                    switch error.code {
+                    case .nodeExists where error.path == mark.path: mark.exists = true
+                    case .noNode where error.path == mark.path: mark.exists = false
+                    default: try await recover(from: error)
+                    }
+                }
+            }
+        } catch {
+            if mayBeDone, !error.isSessionOver {
+                undo(id, mark, restoring: taking, for: repair.take())
+            } else {
+                marks.giveBack(mark)
+            }
+            guard mayBeDone, error.code == .sessionExpired || !error.isOutcomeUnknown && !error.isSessionOver else {
+                throw error
+            }
+            throw ZooKeeperError(error.code, path: error.path, message: error.message, underlying: UnknownOutcome())
+        }
+    }
+
+    /// Deletes an abandoned attempt's mark in the background, and restores the items if the attempt did remove them.
+    /// One transaction does both, so the items are restored only once.
+    func undo(
+        _ attempt: AttemptID, _ mark: QueueMark, restoring items: [QueueCandidate],
+        for repair: PendingRepairs.Repair? = nil
+    ) {
+        let work: Cleaner.Work = { [self] client throws(ZooKeeperError) in
+            guard !items.isEmpty else { return try await client.deleteIfPresent(mark.path) }
+            // Send both reads in one round trip, because the link is probably slow and the client may be closing.
+            var pipeline = Pipeline(client)
+            let parent = pipeline.exists(nodes.items)
+            await pipeline.send()
+            guard try await client.trace(of: attempt, at: mark.path, consistency: .latest) != nil else {
+                return try await client.deleteIfPresent(mark.path)
+            }
+            let hasNumbers = QueueAdmission.hasNumbers(try await parent.value())
+            let creates = items.map { nodes.restoration(of: $0, hasNumbers: hasNumbers, acl: settings.acl) }
+            _ = try await perform([.delete(mark.path)] + creates)
+        }
+        client.cleaner.run(work, for: repair)
+    }
+
+    // MARK: - Deadlines and cancellation
+
+    /// Waits for a connection if there is none. Callers do this before they send a transaction, because until then a
+    /// cancellation can take effect at once.
+    private func awaitConnection() async throws(ZooKeeperError) {
+        if Task.isCancelled { throw ZooKeeperError(.cancelled, path: settings.path) }
+        let state = client.state
+        guard client.lacksConnection || state == .connecting || state.isOver else { return }
+        try await client.awaitConnection(for: settings.path)
+    }
+
+    /// Returns the deadline of a call. A non-blocking call ends as soon as there is no connection.
+    private func deadline(_ patience: QueuePatience) -> Deadline {
+        switch patience {
+        case .once: Deadline(whileConnected: client, path: settings.path)
+        case .until(let deadline): deadline
+        }
+    }
+
+    /// Turns `cancelled` into `deadlineExceeded` if the deadline caused the cancellation. Other errors are unchanged.
+    private func explained(_ error: ZooKeeperError, _ expiry: Expiry) -> ZooKeeperError {
+        guard error.code == .cancelled else { return error }
+        let code: ZooKeeperError.Code = expiry.isSet ? .deadlineExceeded : .cancelled
+        // Name a skipped item in the message, so that the user learns why a non-empty queue delivered nothing.
+        let passedOver = state.withLock { $0.window.passedOver }.min()
+        return ZooKeeperError(
+            code, path: settings.path,
+            message: passedOver.map {
+                "\(code.explanation); \($0.text) leaves no room for a claim and can only be taken"
+            })
+    }
+}
+
+// MARK: - Supporting types
+
+/// A search for free items that is in progress. Concurrent callers share it.
+private struct SharedSearch {
+    let number: Int
+    /// Tells all waiting callers whether the search found a free item.
+    let outcome = OneShot<Result<Bool, ZooKeeperError>>()
+    var waiters = 0
 }
 
 /// Encodes the data of a claim node: the attempt id, a space, and the consumer's identity, truncated if it is too long.
@@ -91,5 +973,100 @@ enum QueueClaim {
 
     static func identity(in data: [UInt8]) -> String {
         String(decoding: QueueMarks.consumer(inClaim: data), as: UTF8.self)
+    }
+}
+
+/// The items of one put, which may share a transaction with concurrent puts of the same session.
+private struct QueuePut: BatchedCall {
+    /// The sequence number of the transaction's last item, if it is known.
+    typealias Answer = Int32?
+    static var width: Int { 4 }
+    static var awaitsLastAnswer: Bool { true }
+
+    /// Puts share a transaction only if their ACLs match, because the mark and any new parents get the first put's ACL.
+    struct Key: Hashable {
+        let path: NodeName
+        let acl: [ACL]
+    }
+
+    let key: Key
+    let creates: [WriteOperation]
+    /// Whether the queue was found not to exist.
+    let isFirst: Bool
+
+    var share: Int {
+        var bytes = 0
+        for case .create(let path, let data, _, _) in creates { bytes += path.utf8.count + (data?.count ?? 0) }
+        return max(creates.count * 1_000 / RecipeLimits.putBatch.value, bytes * 1_000 / RecipeLimits.sharedBytes.value)
+    }
+}
+
+package enum QueueClaiming {
+    /// Whether a claim throws `badArguments` for an item that is too large to claim, instead of skipping it. Set by
+    /// callers that fall back to taking the item.
+    @TaskLocal package static var refusesLargeItems = false
+}
+
+/// A decoded item from the read-ahead window, which the caller can now try to take or claim.
+struct QueueGot<Item: QueueItem>: Sendable {
+    let item: Item
+    let candidate: QueueCandidate
+    /// The item's bytes, without Curator's envelope.
+    let bytes: [UInt8]
+}
+
+/// The listing that ended a consumer's wait. The following search reuses it to save a round trip.
+struct QueueSighting: Sendable {
+    /// The items that are not claimed.
+    let free: QueueHead
+    /// An item whose name was predicted, so that its data was read in the same round trip as the listing.
+    let first: (name: String, node: NodeData)?
+    /// Whether more than one item can be taken now.
+    let hasSeveral: Bool
+    /// The number of calls of `QueueCore.draw` that had begun before the listing was requested.
+    let draws: Int
+}
+
+/// The underlying error of a put or take that may have been applied, and so must not be retried on the next session.
+struct UnknownOutcome: Error, CustomStringConvertible {
+    var description: String { "a transaction without an answer: the outcome is unknown" }
+}
+
+extension ZooKeeperClient {
+    /// Keeps the session open until a take has handed its items to the caller or has put them back. A service may
+    /// cancel the take and close the client at the same moment.
+    fileprivate func reserveRepair(ofQueueAt path: String) throws(ZooKeeperError) -> PendingRepairs.Repair {
+        let (repair, isTooLate) = repairs.begin(
+            "put back the items of an interrupted take", at: path)
+        guard isTooLate else { return repair }
+        repairs.end(repair)
+        throw .closing(at: path)
+    }
+
+    /// Returns the `Stat` of a mark or claim if this session owns it and it holds the attempt's id, which proves that
+    /// the attempt's transaction was applied. Otherwise returns `nil`.
+    fileprivate func trace(of attempt: AttemptID, at path: String, consistency: ReadConsistency = .sequential)
+        async throws(ZooKeeperError) -> Stat?
+    {
+        do throws(ZooKeeperError) {
+            let node = try await data(at: path, consistency: consistency)
+            let isOwn = node.stat.ephemeralOwner == sessionID && node.bytes.starts(with: attempt.text.utf8)
+            return isOwn ? node.stat : nil
+        } catch let error where error.code == .noNode {
+            return nil
+        }
+    }
+}
+
+/// How long a call waits for an item, for room, or for a connection.
+enum QueuePatience: Sendable {
+    case once
+    case until(Deadline)
+
+    var waits: Bool {
+        switch self {
+        case .once: false
+        case .until: true
+        }
     }
 }

@@ -76,7 +76,7 @@ struct Ballot: Sendable {
         while true {
             var record = reading.record
             if let decision = record.decision { return decision }
-            record.reason = if let reason { reason.asRemark } else { try await lateness(reading).asRemark }
+            record.reason = if let reason { reason.asRemark } else { try await timeoutReason(reading).asRemark }
             record.phase = .aborted
             do {
                 try await client.setData(at: path, to: record.bytes, version: reading.stat.version)
@@ -90,9 +90,9 @@ struct Ballot: Sendable {
         }
     }
 
-    private func lateness(_ reading: Reading) async throws(ZooKeeperError) -> String {
+    private func timeoutReason(_ reading: Reading) async throws(ZooKeeperError) -> String {
         let record = reading.record
-        let late = try await withoutVote(record)
+        let late = try await missingVoters(record)
         let verb = record.phase == .asking ? "answer" : "prepare"
         let what = late.isEmpty ? "it was not decided" : "\(late.joined(separator: ", ")) did not \(verb)"
         var reason = "\(what) within \(record.timeout) ms"
@@ -124,7 +124,7 @@ struct Ballot: Sendable {
         }
     }
 
-    private func withoutVote(_ record: ChangeRecord) async throws(ZooKeeperError) -> [String] {
+    private func missingVoters(_ record: ChangeRecord) async throws(ZooKeeperError) -> [String] {
         let votes = Set(names: try await client.children(of: path).names)
         return record.participants.filter { !votes.contains($0) }
     }
@@ -174,7 +174,7 @@ struct Ballot: Sendable {
     func status() async throws(ZooKeeperError) -> AgreementStatus {
         let reading = try await read()
         let record = reading.record
-        var names = record.decision == nil ? try await withoutVote(record) : []
+        var names = record.decision == nil ? try await missingVoters(record) : []
         for name in record.participants where record.decision != nil {
             if try await client.exists(nodes.entry(of: name, for: id)) != nil { names.append(name) }
         }

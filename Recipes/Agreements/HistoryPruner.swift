@@ -11,7 +11,7 @@ struct HistoryPruner: Sendable {
     /// node reads for each change.
     ///
     /// - Parameter callers: how many clients call this method for one change.
-    func nowAndThen(among callers: Int) async {
+    func pruneOccasionally(among callers: Int) async {
         guard client.runtime.random() <= UInt64.max / UInt64(callers) / UInt64(max(1, nodes.history / 10)) else {
             return
         }

@@ -43,7 +43,7 @@ struct ParticipantRole: Sendable {
                 var isFresh = false
                 // A long inbox is listed once, not again for each change that leaves it.
                 if isStale, waiting.isEmpty, closing.value == nil {
-                    let (found, watch) = try await look(nodes, hold, without: begun)
+                    let (found, watch) = try await readInbox(nodes, hold, without: begun)
                     (waiting, isStale, isFresh) = (found, false, true)
                     group.addTask {
                         _ = try await Duty.unless(closing) { try await watch.fired() }
@@ -70,7 +70,7 @@ struct ParticipantRole: Sendable {
 
     /// Watches the inbox and returns its new changes, oldest last. All participants process changes in the same order,
     /// so they cannot deadlock.
-    private func look(
+    private func readInbox(
         _ nodes: AgreementNodes, _ hold: Hold, without begun: Set<NodeName>
     ) async throws -> ([Participation], Watch) {
         let attempt = Attempt(hold.client, nodes.path, nodes.acl)

@@ -52,7 +52,7 @@ struct Participation: Sendable {
             guard error.code == .noNode || error.code == .badVersion else { throw error }
             end = .forgotten
         }
-        await HistoryPruner(nodes: nodes, client: client).nowAndThen(among: reading.record.participants.count)
+        await HistoryPruner(nodes: nodes, client: client).pruneOccasionally(among: reading.record.participants.count)
         return end
     }
 

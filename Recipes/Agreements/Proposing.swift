@@ -38,18 +38,18 @@ struct Proposing: Sendable {
         let end = start.advanced(byMilliseconds: record.timeout)
         // The deadline computed from the stored timeout. It can differ from `end`, because a repeated proposal keeps
         // its original timeout.
-        let ownEnd = OneShot<Instant>()
+        let storedEnd = OneShot<Instant>()
         let result = await Scope.run {
             try await Attempt.run(sessions, at: path, acl: nodes.acl, afterLoss: .beginsAnew) {
                 attempt throws(ZooKeeperError) in
                 let timeout = try await attempt.repeating { () throws(ZooKeeperError) in try await publish(attempt, end)
                 }
                 let end = start.advanced(byMilliseconds: timeout)
-                ownEnd.fire(end)
+                storedEnd.fire(end)
                 let (decision, reading) = try await Ballot(nodes, id, attempt.client).decision(by: end)
                 // Participants normally prune the history, but after an early abort none of them may be running.
                 if reading.isAbortedEarly {
-                    await HistoryPruner(nodes: nodes, client: attempt.client).nowAndThen(among: 1)
+                    await HistoryPruner(nodes: nodes, client: attempt.client).pruneOccasionally(among: 1)
                 }
                 return decision
             }
@@ -58,7 +58,7 @@ struct Proposing: Sendable {
             // the decision.
             try await runtime.sleep(until: end)
             try await runtime.sleep(for: RecipeLimits.lateDecision)
-            guard let later = ownEnd.value, later > end else { return true }
+            guard let later = storedEnd.value, later > end else { return true }
             try await runtime.sleep(until: later)
             try await runtime.sleep(for: RecipeLimits.lateDecision)
             return true

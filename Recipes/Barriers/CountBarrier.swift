@@ -94,7 +94,7 @@ public struct CountBarrier: Sendable {
         do throws(ZooKeeperError) {
             while true {
                 do throws(ZooKeeperError) {
-                    let (node, before) = try await look(listing: joined == nil, attempt)
+                    let (node, before) = try await readBarrier(listing: joined == nil, attempt)
                     let version = node.stat.version
                     var value = try value(of: node)
                     var arrival = Arrival.mayBeLast
@@ -155,7 +155,7 @@ public struct CountBarrier: Sendable {
 
     /// Reads and watches the barrier's node. With `listing`, for a member that has not joined yet, also lists its
     /// children.
-    private func look(listing: Bool, _ attempt: Attempt) async throws(ZooKeeperError) -> (NodeData, Children?) {
+    private func readBarrier(listing: Bool, _ attempt: Attempt) async throws(ZooKeeperError) -> (NodeData, Children?) {
         var pipeline = Pipeline(attempt.client)
         // Sync first. With a lagging server's listing, departures from an earlier round would appear to break this
         // round.

@@ -51,12 +51,12 @@ public struct CountDownLatch: Sendable {
                 .badArguments, path: path,
                 message: "a participant's name must not be empty, contain a slash or be \(LastingNode.pinName)")
         }
-        return try await look(after: NodePath.text(of: name, below: path))
+        return try await checkCount(after: NodePath.text(of: name, below: path))
     }
 
     /// Waits until the latch is open. A lost connection does not end the wait. A timeout of zero checks once.
     public func wait(timeout: Duration? = nil) async throws(ZooKeeperError) {
-        _ = try await look(untilOpen: true, by: Deadline(after: timeout, on: sessions.runtime))
+        _ = try await checkCount(untilOpen: true, by: Deadline(after: timeout, on: sessions.runtime))
     }
 
     /// Returns how many count-downs are still needed. Costs one request.
@@ -64,7 +64,7 @@ public struct CountDownLatch: Sendable {
         try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             while true {
                 do throws(ZooKeeperError) {
-                    return try await rest(of: try await attempt.client.data(at: path), attempt.client)
+                    return try await remainingCount(of: try await attempt.client.data(at: path), attempt.client)
                 } catch {
                     if error.code == .noNode { return count }
                     try await attempt.recover(from: error)
@@ -83,7 +83,7 @@ public struct CountDownLatch: Sendable {
     /// - Parameters:
     ///   - node: the path of the child to create as a count-down; `nil` not to count down.
     ///   - untilOpen: whether to wait until the count is zero.
-    private func look(
+    private func checkCount(
         after node: String? = nil, untilOpen: Bool = false, by deadline: Deadline = .never
     ) async throws(ZooKeeperError) -> Int {
         // Retrying on a new session is safe, because the child's name is fixed for this call and so counts only once.
@@ -99,7 +99,7 @@ public struct CountDownLatch: Sendable {
                     }
                     let latch =
                         untilOpen ? try await attempt.watchData(at: path) : try await attempt.client.data(at: path)
-                    let rest = try await rest(of: latch, attempt.client)
+                    let rest = try await remainingCount(of: latch, attempt.client)
                     if rest == 0, latch.stat.version == 0 {
                         try await attempt.client.setData(at: path, to: latch.bytes, version: 0)
                     }
@@ -124,7 +124,7 @@ public struct CountDownLatch: Sendable {
         }
     }
 
-    private func rest(of latch: NodeData, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int {
+    private func remainingCount(of latch: NodeData, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int {
         guard let wanted = Int(String(decoding: latch.bytes, as: UTF8.self)), wanted >= 0 else {
             throw ZooKeeperError(
                 .dataInconsistency, path: path,

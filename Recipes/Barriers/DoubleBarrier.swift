@@ -109,7 +109,7 @@ public struct DoubleBarrier: Sendable {
         try await sessions.ask { client throws(ZooKeeperError) -> Int in
             do throws(ZooKeeperError) {
                 let all = try await client.children(of: path)
-                let children = try await DoubleBarrierNodes.withoutStrangers(all, of: path, client)
+                let children = try await DoubleBarrierNodes.withoutForeignNodes(all, of: path, client)
                 return DoubleBarrierNodes.members(children.names).count
             } catch let error where error.code == .noNode {
                 return 0
@@ -120,21 +120,21 @@ public struct DoubleBarrier: Sendable {
     /// Makes a broken barrier usable again. Call it only after all members have learned of the break. Costs one
     /// request.
     public func reset() async throws(ZooKeeperError) {
-        let sign = NodePath.text(of: DoubleBarrierNodes.readyName, below: path)
+        let ready = NodePath.text(of: DoubleBarrierNodes.readyName, below: path)
         try await sessions.ask(isRepeatable: false) { client throws(ZooKeeperError) in
-            try await client.deleteIfPresent(sign)
+            try await client.deleteIfPresent(ready)
         }
     }
 
     // MARK: - Entering
 
     /// The reads that are sent in the same round trip as the create of this member's node.
-    private typealias FirstLook = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
+    private typealias FirstReads = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
 
     /// Creates this member's node, and waits until `count` members are present.
     private func enter(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
         let departures = breaks ? try await departures(nodes, attempt) : nil
-        let (created, first) = try await makeOwn(nodes, attempt)
+        let (created, first) = try await createMemberNode(nodes, attempt)
         var asked = first
         var members = rollCall(nodes, departures)
         while true {
@@ -150,11 +150,11 @@ public struct DoubleBarrier: Sendable {
                 } else {
                     switch try await members.call(attempt, asked: look?.members) {
                     case .open: break
-                    case .complete: if try await make(nodes.ready, saying: [], members.version, attempt) { return }
+                    case .complete: if try await make(nodes.ready, data: [], members.version, attempt) { return }
                     case .broken:
                         guard
                             try await make(
-                                nodes.ready, saying: DoubleBarrierNodes.broken, members.version, attempt)
+                                nodes.ready, data: DoubleBarrierNodes.broken, members.version, attempt)
                         else { continue }
                         throw ZooKeeperError(.barrierBroken, path: path)
                     case .incomplete:
@@ -184,9 +184,9 @@ public struct DoubleBarrier: Sendable {
     /// session. A node of an expired session is replaced, so that the member does not count twice.
     ///
     /// - Returns: the zxid that created the node, and the pending reads if they were sent with a successful create.
-    private func makeOwn(
+    private func createMemberNode(
         _ nodes: DoubleBarrierNodes, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstLook?) {
+    ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstReads?) {
         let client = attempt.client
         var parents = ParentGuess(path, of: client, acl: acl)
         while true {
@@ -240,11 +240,11 @@ public struct DoubleBarrier: Sendable {
     /// The parent's version counts finished rounds, and checking it keeps a delayed request from opening the next
     /// round.
     private func make(
-        _ ready: String, saying word: [UInt8], _ version: Int32, _ attempt: Attempt
+        _ ready: String, data: [UInt8], _ version: Int32, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
             try await attempt.client.transaction([
-                .check(path, version: version), .create(ready, word, mode: .persistent, acl: acl),
+                .check(path, version: version), .create(ready, data, mode: .persistent, acl: acl),
             ])
             return true
         } catch let error where error.code == .nodeExists {

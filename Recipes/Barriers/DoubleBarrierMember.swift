@@ -105,7 +105,7 @@ public final class DoubleBarrierMember: Sendable {
         var children: Children?
         do throws(ZooKeeperError) {
             let all = try await attempt.client.children(of: nodes.path)
-            children = try await DoubleBarrierNodes.withoutStrangers(all, of: nodes.path, attempt.client)
+            children = try await DoubleBarrierNodes.withoutForeignNodes(all, of: nodes.path, attempt.client)
         } catch let error where error.code == .noNode {
             // The last member has left, and the server has removed the empty container.
         }

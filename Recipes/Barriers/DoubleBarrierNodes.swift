@@ -36,7 +36,7 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
     /// Filters a listing, dropping non-ephemeral children that belong to other recipes nested below the barrier.
     ///
     /// Members of Conclave, Curator and kazoo are recognised by their names, so only other names cost a request.
-    static func withoutStrangers(
+    static func withoutForeignNodes(
         _ children: Children, of path: String, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Children {
         let unknown = members(children.names).filter { !isID($0) }

@@ -26,7 +26,7 @@ final class RollCall {
     private let breaks: Bool
     private var departures: DepartureCount?
     /// Whether this member had the lowest name in the last listing, and so must watch the child list.
-    private var isGuard = false
+    private var isWatcher = false
     /// The parent's version in the last listing.
     private(set) var version: Int32 = 0
 
@@ -67,21 +67,21 @@ final class RollCall {
                 if let asked = asked.take() {
                     try await asked.value()
                 } else {
-                    isGuard ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
+                    isWatcher ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
                 }
             // If members have a name prefix, that prefix already excludes the nodes of other recipes.
             if prefix.isEmpty {
-                children = try await DoubleBarrierNodes.withoutStrangers(children, of: path, attempt.client)
+                children = try await DoubleBarrierNodes.withoutForeignNodes(children, of: path, attempt.client)
             }
             let finding = try judge(children)
             guard breaks, case .incomplete(let first) = finding else { return finding }
-            let wasGuard = isGuard
-            isGuard = first == member
-            if !isGuard {
+            let wasWatcher = isWatcher
+            isWatcher = first == member
+            if !isWatcher {
                 let isThere = try await attempt.watchExists(NodePath.text(of: first, below: path)) != nil
                 return isThere ? finding : .broken
             }
-            if wasGuard { return finding }
+            if wasWatcher { return finding }
         }
     }
 

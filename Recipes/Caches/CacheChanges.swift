@@ -19,15 +19,15 @@ public struct CacheChanges: AsyncSequence, Sendable {
 
     /// An independent reader of the cache's changes.
     public struct AsyncIterator: AsyncIteratorProtocol {
-        private let place: Place
+        private let subscription: Subscription
         private var hasEnded = false
 
-        init(core: CacheCore) { place = Place(core) }
+        init(core: CacheCore) { subscription = Subscription(core) }
 
         /// The next change; `nil` once the task was cancelled or the cache closed.
         public mutating func next() async throws(ZooKeeperError) -> CacheChange? {
             guard !hasEnded else { return nil }
-            guard let change = await place.core.next(for: place.number) else { return nil }
+            guard let change = await subscription.core.next(for: subscription.number) else { return nil }
             guard case .status(.ended(let error)) = change else { return change }
             hasEnded = true
             if let error { throw error }
@@ -41,15 +41,15 @@ public struct CacheChanges: AsyncSequence, Sendable {
     }
 
     /// An iterator's subscription to the cache, which is cancelled when the iterator is dropped.
-    private final class Place: Sendable {
+    private final class Subscription: Sendable {
         let core: CacheCore
         let number: UInt64
 
         init(_ core: CacheCore) {
             self.core = core
-            number = core.follow()
+            number = core.subscribe()
         }
 
-        deinit { core.leave(number) }
+        deinit { core.unsubscribe(number) }
     }
 }

@@ -5,21 +5,21 @@ import Synchronization
 
 /// The thread-safe content and status of a cache, and the subscribers to its changes.
 final class CacheCore: Sendable {
-    private struct Follower {
+    private struct Subscriber {
         var changes = ChangeBuffer()
-        var bell = OneShot<Void>()
+        var wakeUp = OneShot<Void>()
 
-        mutating func take(_ news: [CacheChange], into bells: inout [OneShot<Void>]) {
+        mutating func take(_ news: [CacheChange], into wakeUps: inout [OneShot<Void>]) {
             for change in news { changes.add(change) }
-            bells.append(bell)
+            wakeUps.append(wakeUp)
         }
     }
 
     private struct State {
         var nodes: [NodeName: CachedNode] = [:]
         var status = CacheStatus.filling
-        var followers: [UInt64: Follower] = [:]
-        var nextFollower: UInt64 = 0
+        var subscribers: [UInt64: Subscriber] = [:]
+        var nextSubscriber: UInt64 = 0
     }
 
     let path: String
@@ -68,7 +68,7 @@ final class CacheCore: Sendable {
     /// Applies changes from the ``CacheMachine`` to the content, and passes them to all subscribers.
     func apply(_ changes: [CacheChange]) {
         guard !changes.isEmpty else { return }
-        let bells = state.withLock { state -> [OneShot<Void>] in
+        let wakeUps = state.withLock { state -> [OneShot<Void>] in
             if case .ended = state.status { return [] }
             for change in changes {
                 switch change {
@@ -77,14 +77,14 @@ final class CacheCore: Sendable {
                 case .status(let status): state.status = status
                 }
             }
-            var bells: [OneShot<Void>] = []
-            bells.reserveCapacity(state.followers.count)
-            for key in state.followers.keys.sorted() {
-                state.followers[key]?.take(changes, into: &bells)
+            var wakeUps: [OneShot<Void>] = []
+            wakeUps.reserveCapacity(state.subscribers.count)
+            for key in state.subscribers.keys.sorted() {
+                state.subscribers[key]?.take(changes, into: &wakeUps)
             }
-            return bells
+            return wakeUps
         }
-        for bell in bells { bell.fire(()) }
+        for wakeUp in wakeUps { wakeUp.fire(()) }
         switch status {
         case .current, .ended: filled.fire(status)
         case .filling, .stale: break
@@ -94,35 +94,35 @@ final class CacheCore: Sendable {
     // MARK: - Subscribers
 
     /// Registers a subscriber and returns its id. The subscriber first receives the current content and status.
-    func follow() -> UInt64 {
+    func subscribe() -> UInt64 {
         state.withLock { state in
-            var follower = Follower()
+            var subscriber = Subscriber()
             for (_, node) in state.nodes.sorted(by: { $0.key < $1.key }) {
-                follower.changes.add(.added(node))
+                subscriber.changes.add(.added(node))
             }
-            follower.changes.add(.status(state.status))
-            state.nextFollower += 1
-            state.followers[state.nextFollower] = follower
-            return state.nextFollower
+            subscriber.changes.add(.status(state.status))
+            state.nextSubscriber += 1
+            state.subscribers[state.nextSubscriber] = subscriber
+            return state.nextSubscriber
         }
     }
 
-    func leave(_ follower: UInt64) { state.withLock { _ = $0.followers.removeValue(forKey: follower) } }
+    func unsubscribe(_ subscriber: UInt64) { state.withLock { _ = $0.subscribers.removeValue(forKey: subscriber) } }
 
     /// Waits for a subscriber's next change; returns `nil` if the task is cancelled.
-    func next(for follower: UInt64) async -> CacheChange? {
+    func next(for subscriber: UInt64) async -> CacheChange? {
         while true {
-            let (change, bell) = state.withLock { state -> (CacheChange?, OneShot<Void>?) in
-                guard let change = state.followers[follower]?.changes.take() else {
-                    let bell = OneShot<Void>()
-                    state.followers[follower]?.bell = bell
-                    return (nil, bell)
+            let (change, wakeUp) = state.withLock { state -> (CacheChange?, OneShot<Void>?) in
+                guard let change = state.subscribers[subscriber]?.changes.take() else {
+                    let wakeUp = OneShot<Void>()
+                    state.subscribers[subscriber]?.wakeUp = wakeUp
+                    return (nil, wakeUp)
                 }
                 return (change, nil)
             }
-            guard let bell else { return change }
+            guard let wakeUp else { return change }
             // The wait throws only when the task is cancelled.
-            guard (try? await bell.wait()) != nil else { return nil }
+            guard (try? await wakeUp.wait()) != nil else { return nil }
         }
     }
 }

@@ -5,7 +5,7 @@ import ConclaveSystem
 /// Performs the actions of a ``CacheMachine`` with a client until the session is over or its task is cancelled.
 struct CacheDriver: ~Copyable {
     /// The kind of watch with which the cache detects changes.
-    enum Noticing: Sendable {
+    enum WatchMode: Sendable {
         /// One persistent recursive watch on the cache's root.
         case persistent
         /// A one-shot watch for each node; for servers that refuse persistent watches, and for single nodes.
@@ -17,33 +17,33 @@ struct CacheDriver: ~Copyable {
     private let limits: CacheLimits
     private var inbox: CacheInbox
     private var machine: CacheMachine
-    private var noticing: Noticing
+    private var watchMode: WatchMode
     /// Whether the persistent watch is armed; it outlives connections.
     private var isWatching = false
     private var hasOverflowed = false
 
     private init(
-        client: ZooKeeperClient, core: CacheCore, scope: CacheMachine.Scope, limits: CacheLimits, noticing: Noticing
+        client: ZooKeeperClient, core: CacheCore, scope: CacheMachine.Scope, limits: CacheLimits, watchMode: WatchMode
     ) {
         self.client = client
         self.core = core
         self.limits = limits
         inbox = CacheInbox(limit: limits.nodes)
-        self.noticing = noticing
-        machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: noticing == .oneShot)
+        self.watchMode = watchMode
+        machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: watchMode == .oneShot)
     }
 
     /// Starts the driver in a task, which runs until it is cancelled or no further session follows.
     static func start(
         _ sessions: any SessionSource, _ core: CacheCore, _ scope: CacheMachine.Scope, _ limits: CacheLimits,
-        noticing: Noticing = .persistent
+        watchMode: WatchMode = .persistent
     ) -> Task<Void, Never> {
         let client = sessions.session
         return Task.detached(executorPreference: client.runtime.executor) {
-            var driver = CacheDriver(client: client, core: core, scope: scope, limits: limits, noticing: noticing)
+            var driver = CacheDriver(client: client, core: core, scope: scope, limits: limits, watchMode: watchMode)
             var error = await driver.run()
             while error != nil, let next = sessions.successor(of: driver.client) {
-                driver.goOn(with: next)
+                driver.resume(with: next)
                 error = await driver.run()
             }
             core.apply([.status(.ended(error))])
@@ -51,7 +51,7 @@ struct CacheDriver: ~Copyable {
     }
 
     /// Switches to a new session. The cached nodes are kept, and the next `run` reads them all again.
-    private mutating func goOn(with next: ZooKeeperClient) {
+    private mutating func resume(with next: ZooKeeperClient) {
         client = next
         inbox = CacheInbox(limit: limits.nodes)
         isWatching = false
@@ -101,7 +101,7 @@ struct CacheDriver: ~Copyable {
     /// Sets the persistent watch and forwards its events to the inbox. Falls back to one-shot watches if the server
     /// rejects it.
     private mutating func watch(_ group: inout DiscardingTaskGroup) async throws(ZooKeeperError) {
-        guard case .persistent = noticing else { return }
+        guard case .persistent = watchMode else { return }
         let watch: PersistentWatch
         do throws(ZooKeeperError) {
             watch = try await client.watch(core.path, recursive: true)
@@ -111,7 +111,7 @@ struct CacheDriver: ~Copyable {
             // Treat any other error as lack of support, because the codes vary: Apache's `WatchManagerOptimized`
             // replies `marshallingError`.
             perform(.disconnected)
-            noticing = .oneShot
+            watchMode = .oneShot
             machine.isOneShot = true
             return
         }
@@ -129,16 +129,16 @@ struct CacheDriver: ~Copyable {
     /// Reads all nodes, and then each node that a watch reports. Ends only by throwing, for example when the connection
     /// is lost.
     private mutating func follow(_ group: inout DiscardingTaskGroup) async throws(ZooKeeperError) {
-        var looks = perform(.armed)
+        var requests = perform(.armed)
         while true {
-            while let batch = looks {
-                let findings = try await read(batch, &group)
-                looks = perform(.read(findings))
-                looks = try take(inbox.take()) ?? looks
+            while let batch = requests {
+                let results = try await read(batch, &group)
+                requests = perform(.read(results))
+                requests = try take(inbox.take()) ?? requests
             }
             if hasOverflowed { throw overflow }
             guard let delivery = await inbox.next() else { throw ZooKeeperError(.cancelled, path: core.path) }
-            looks = try take(delivery)
+            requests = try take(delivery)
         }
     }
 
@@ -148,7 +148,7 @@ struct CacheDriver: ~Copyable {
     }
 
     /// Passes the inbox's events to the machine, and returns the next batch of reads if the machine starts one.
-    private mutating func take(_ delivery: CacheInbox.Delivery) throws(ZooKeeperError) -> [CacheMachine.Look]? {
+    private mutating func take(_ delivery: CacheInbox.Delivery) throws(ZooKeeperError) -> [CacheMachine.Read]? {
         if let error = delivery.watchEnd { throw error }
         if delivery.isInterrupted { throw ZooKeeperError(.connectionLoss, path: core.path) }
         return perform(.noticed(delivery.noticed))
@@ -157,12 +157,12 @@ struct CacheDriver: ~Copyable {
     /// Passes an event to the machine and applies the resulting changes. Returns the next batch of reads, if there is
     /// one.
     @discardableResult
-    private mutating func perform(_ event: CacheMachine.Event) -> [CacheMachine.Look]? {
-        var looks: [CacheMachine.Look]?
+    private mutating func perform(_ event: CacheMachine.Event) -> [CacheMachine.Read]? {
+        var requests: [CacheMachine.Read]?
         var changes: [CacheChange] = []
         for action in machine.handle(event) {
             switch action {
-            case .read(let batch): looks = batch
+            case .read(let batch): requests = batch
             case .added(let node): changes.append(.added(node))
             case .changed(let node): changes.append(.changed(node))
             case .removed(let node): changes.append(.removed(node))
@@ -172,27 +172,27 @@ struct CacheDriver: ~Copyable {
             }
         }
         core.apply(changes)
-        return looks
+        return requests
     }
 
     // MARK: - Reading
 
     /// Performs a batch of reads concurrently, and returns the results in the order of the batch.
     private func read(
-        _ looks: [CacheMachine.Look], _ group: inout DiscardingTaskGroup
-    ) async throws(ZooKeeperError) -> [CacheMachine.Finding] {
-        let reader = CacheReader(client: client, inbox: noticing == .oneShot ? inbox : nil, root: core.path)
-        let answers = await withTaskGroup(of: PlacedAnswer.self) { readers in
-            for (place, look) in looks.enumerated() {
-                readers.addTask { PlacedAnswer(place: place, answer: await reader.read(look)) }
+        _ requests: [CacheMachine.Read], _ group: inout DiscardingTaskGroup
+    ) async throws(ZooKeeperError) -> [CacheMachine.ReadResult] {
+        let reader = CacheReader(client: client, inbox: watchMode == .oneShot ? inbox : nil, root: core.path)
+        let answers = await withTaskGroup(of: IndexedAnswer.self) { readers in
+            for (place, request) in requests.enumerated() {
+                readers.addTask { IndexedAnswer(place: place, answer: await reader.read(request)) }
             }
-            var answers = Array(repeating: CacheReader.Answer(finding: .missing), count: looks.count)
+            var answers = Array(repeating: CacheReader.Answer(result: .missing), count: requests.count)
             for await placed in readers { answers[placed.place] = placed.answer }
             return answers
         }
         for (key, watch) in answers.flatMap(\.armed) { wait(for: watch, key, &group) }
         if let failure = answers.compactMap(\.failure).first { throw failure }
-        return answers.map(\.finding)
+        return answers.map(\.result)
     }
 
     /// Forwards a one-shot watch's event to the inbox. The watch survives reconnections, and ends with the session.
@@ -226,7 +226,7 @@ extension SessionState {
 
 /// The result of a read, with its index in the batch. It is a struct because Swift 6.3 has miscompiled a tuple here in
 /// optimised code.
-private struct PlacedAnswer: Sendable {
+private struct IndexedAnswer: Sendable {
     let place: Int
     let answer: CacheReader.Answer
 }

@@ -25,7 +25,7 @@ final class CacheInbox: Sendable {
         var delivery = Delivery()
         var known: Set<NodeName> = []
         var armed: Set<WatchKey> = []
-        var bell = OneShot<Void>()
+        var wakeUp = OneShot<Void>()
 
         mutating func take() -> Delivery {
             defer {
@@ -48,21 +48,21 @@ final class CacheInbox: Sendable {
             } else if state.known.insert(NodeName(path)).inserted {
                 state.delivery.noticed.append(path)
             }
-            return state.bell
+            return state.wakeUp
         }.fire(())
     }
 
     func interrupt() {
         state.withLock { state -> OneShot<Void> in
             state.delivery.isInterrupted = true
-            return state.bell
+            return state.wakeUp
         }.fire(())
     }
 
     func endWatch(_ error: ZooKeeperError) {
         state.withLock { state -> OneShot<Void> in
             state.delivery.watchEnd = error
-            return state.bell
+            return state.wakeUp
         }.fire(())
     }
 
@@ -77,14 +77,14 @@ final class CacheInbox: Sendable {
     /// Waits until there are events and returns them; returns `nil` if the task is cancelled.
     func next() async -> Delivery? {
         while true {
-            let (delivery, bell) = state.withLock { state -> (Delivery, OneShot<Void>) in
+            let (delivery, wakeUp) = state.withLock { state -> (Delivery, OneShot<Void>) in
                 let delivery = state.take()
-                if delivery.isEmpty { state.bell = OneShot<Void>() }
-                return (delivery, state.bell)
+                if delivery.isEmpty { state.wakeUp = OneShot<Void>() }
+                return (delivery, state.wakeUp)
             }
             if !delivery.isEmpty { return delivery }
             // The wait throws only when the task is cancelled.
-            guard (try? await bell.wait()) != nil else { return nil }
+            guard (try? await wakeUp.wait()) != nil else { return nil }
         }
     }
 }

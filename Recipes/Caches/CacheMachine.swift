@@ -25,7 +25,7 @@ package struct CacheMachine: Sendable {
     }
 
     /// A request to read one node.
-    package struct Look: Hashable, Sendable {
+    package struct Read: Hashable, Sendable {
         private let node: NodeName
         /// Whether the node's children are listed too.
         package let listsChildren: Bool
@@ -38,7 +38,7 @@ package struct CacheMachine: Sendable {
         }
     }
 
-    package enum Finding: Hashable, Sendable {
+    package enum ReadResult: Hashable, Sendable {
         /// The node exists. `children` is `nil` if no listing was requested.
         case found(NodeData, children: [String]?)
         /// The node does not exist, or this client may not read it.
@@ -51,13 +51,13 @@ package struct CacheMachine: Sendable {
         /// Watches have reported events at these paths.
         case noticed([String])
         /// The results of the last batch of reads, in the order of the batch.
-        case read([Finding])
+        case read([ReadResult])
         case disconnected
     }
 
     package enum Action: Equatable, Sendable {
         /// Perform these reads, and report the results with ``Event/read(_:)``.
-        case read([Look])
+        case read([Read])
         case added(CachedNode)
         case changed(CachedNode)
         case removed(CachedNode)
@@ -83,9 +83,9 @@ package struct CacheMachine: Sendable {
     private var nodes: [NodeName: Known] = [:]
     private var nodeCount = 0
     private var byteCount = 0
-    private var queue: [Look] = []
-    private var queued: Set<Look> = []
-    private var underWay: [Look] = []
+    private var queue: [Read] = []
+    private var queued: Set<Read> = []
+    private var inFlight: [Read] = []
     private var isArmed = false
     private var isCurrent = false
     private var hasOverflowed = false
@@ -104,24 +104,24 @@ package struct CacheMachine: Sendable {
         switch event {
         case .armed:
             isArmed = true
-            underWay = []
+            inFlight = []
             restart()
         case .noticed(let paths):
             guard isArmed else { return [] }
             for path in paths { notice(path) }
-        case .read(let findings):
-            guard findings.count == underWay.count else { return [] }
-            let looks = underWay
-            underWay = []
+        case .read(let results):
+            guard results.count == inFlight.count else { return [] }
+            let requests = inFlight
+            inFlight = []
             // A missing node has no one-shot watch. It is forgotten first, so that it is read again if a listing of
             // the same batch shows that it is back.
-            for (look, finding) in zip(looks, findings) where isOneShot && finding == .missing {
-                forget(look.path, into: &actions)
+            for (request, result) in zip(requests, results) where isOneShot && result == .missing {
+                forget(request.path, into: &actions)
             }
-            for (look, finding) in zip(looks, findings) { take(finding, of: look, into: &actions) }
+            for (request, result) in zip(requests, results) { take(result, of: request, into: &actions) }
         case .disconnected:
             isArmed = false
-            underWay = []
+            inFlight = []
             forgetQueue()
             guard isCurrent else { return [] }
             isCurrent = false
@@ -131,7 +131,7 @@ package struct CacheMachine: Sendable {
             hasOverflowed = true
             return [.overflowed]
         }
-        goOn(into: &actions)
+        startNextBatch(into: &actions)
         return actions
     }
 
@@ -140,7 +140,7 @@ package struct CacheMachine: Sendable {
     private mutating func restart() {
         forgetQueue()
         isCurrent = false
-        enqueue(Look(path: root, listsChildren: scope != .node))
+        enqueue(Read(path: root, listsChildren: scope != .node))
     }
 
     private mutating func forgetQueue() {
@@ -153,7 +153,7 @@ package struct CacheMachine: Sendable {
         let isListed = depth == 0 ? scope != .node : scope == .subtree
         let isKnown = nodes[NodeName(path)] != nil
         let listsChildren = isListed && (isOneShot || !isKnown || depth == 0 && scope == .children)
-        enqueue(Look(path: path, listsChildren: listsChildren))
+        enqueue(Read(path: path, listsChildren: listsChildren))
         // More reads are queued than the cache may hold nodes, so a full reload is cheaper.
         if queue.count > limits.nodes { restart() }
     }
@@ -171,14 +171,16 @@ package struct CacheMachine: Sendable {
         }
     }
 
-    private mutating func enqueue(_ look: Look) {
+    private mutating func enqueue(_ request: Read) {
         // Skip pin nodes, which hold no user data and only keep a container from being removed.
-        guard look.path.isSameNode(as: root) || Self.split(look.path).name.text != LastingNode.pinName else { return }
-        if queued.insert(look).inserted { queue.append(look) }
+        guard request.path.isSameNode(as: root) || Self.split(request.path).name.text != LastingNode.pinName else {
+            return
+        }
+        if queued.insert(request).inserted { queue.append(request) }
     }
 
-    private mutating func goOn(into actions: inout [Action]) {
-        guard isArmed, underWay.isEmpty else { return }
+    private mutating func startNextBatch(into actions: inout [Action]) {
+        guard isArmed, inFlight.isEmpty else { return }
         guard !queue.isEmpty else {
             if !isCurrent {
                 isCurrent = true
@@ -186,22 +188,22 @@ package struct CacheMachine: Sendable {
             }
             return
         }
-        underWay = Array(queue.prefix(Self.batchLimit))
-        queue.removeFirst(underWay.count)
-        for look in underWay { queued.remove(look) }
-        actions.append(.read(underWay))
+        inFlight = Array(queue.prefix(Self.batchLimit))
+        queue.removeFirst(inFlight.count)
+        for request in inFlight { queued.remove(request) }
+        actions.append(.read(inFlight))
     }
 
     // MARK: - Applying results
 
-    private mutating func take(_ finding: Finding, of look: Look, into actions: inout [Action]) {
-        switch finding {
+    private mutating func take(_ result: ReadResult, of request: Read, into actions: inout [Action]) {
+        switch result {
         case .missing:
-            forget(look.path, into: &actions)
+            forget(request.path, into: &actions)
         case .found(let data, let children):
-            guard look.path.isSameNode(as: root) || link(look.path) else { return }
-            keep(look.path, data, into: &actions)
-            if let children { compare(children, below: look.path, into: &actions) }
+            guard request.path.isSameNode(as: root) || link(request.path) else { return }
+            keep(request.path, data, into: &actions)
+            if let children { compare(children, below: request.path, into: &actions) }
         }
     }
 
@@ -210,7 +212,7 @@ package struct CacheMachine: Sendable {
     private mutating func link(_ path: String) -> Bool {
         let (parent, name) = Self.split(path)
         guard nodes[parent] != nil else {
-            enqueue(Look(path: parent.text, listsChildren: true))
+            enqueue(Read(path: parent.text, listsChildren: true))
             return false
         }
         nodes[parent]?.children.insert(name)
@@ -245,7 +247,7 @@ package struct CacheMachine: Sendable {
             let child = NodePath.text(of: name, below: path)
             // With one-shot watches, each cached child has its own watch and is read only when that watch fires.
             if isOneShot, isCurrent, nodes[NodeName(child)] != nil { continue }
-            enqueue(Look(path: child, listsChildren: isListed))
+            enqueue(Read(path: child, listsChildren: isListed))
         }
         guard let known = nodes[NodeName(path)]?.children, !known.isEmpty else { return }
         for name in known.subtracting(names.lazy.map { NodeName($0) }).sorted() {

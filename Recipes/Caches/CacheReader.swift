@@ -5,7 +5,7 @@ import ConclaveCore
 struct CacheReader: Sendable {
     /// The result of reading one node, and the watches that the read has set.
     struct Answer: Sendable {
-        var finding: CacheMachine.Finding
+        var result: CacheMachine.ReadResult
         var armed: [(key: CacheInbox.WatchKey, watch: Watch)] = []
         /// The error that interrupted the read. Watches set before the error must still be awaited.
         var failure: ZooKeeperError?
@@ -16,28 +16,28 @@ struct CacheReader: Sendable {
     let inbox: CacheInbox?
     let root: String
 
-    func read(_ look: CacheMachine.Look) async -> Answer {
-        var answer = Answer(finding: .missing)
+    func read(_ request: CacheMachine.Read) async -> Answer {
+        var answer = Answer(result: .missing)
         do throws(ZooKeeperError) {
             while true {
-                guard let data = try await data(at: look.path, &answer) else {
+                guard let data = try await data(at: request.path, &answer) else {
                     // Only a missing root needs a watch for its creation. Any other node shows up in its parent's
                     // listing.
-                    guard inbox != nil, look.path.isSameNode(as: root), try await !armExistence(&answer) else {
+                    guard inbox != nil, request.path.isSameNode(as: root), try await !armExistence(&answer) else {
                         return answer
                     }
                     continue
                 }
-                let children = look.listsChildren ? try await children(of: look.path, &answer) : nil
-                answer.finding = .found(data, children: children)
+                let children = request.listsChildren ? try await children(of: request.path, &answer) : nil
+                answer.result = .found(data, children: children)
                 return answer
             }
         } catch let error where error.code == .noNode {
-            answer.finding = .missing
+            answer.result = .missing
             return answer
-        } catch let error where error.code == .noAuth && !look.path.isSameNode(as: root) {
+        } catch let error where error.code == .noAuth && !request.path.isSameNode(as: root) {
             // A node that this client may not read is treated as missing.
-            answer.finding = .missing
+            answer.result = .missing
             return answer
         } catch {
             answer.failure = error

@@ -26,7 +26,7 @@ public final class NodeCache: Sendable {
     /// Starts caching a node, which need not exist.
     public init(_ client: any SessionSource, at path: String) {
         core = CacheCore(path: path, of: client)
-        task = CacheDriver.start(client, core, .node, CacheLimits(), noticing: .oneShot)
+        task = CacheDriver.start(client, core, .node, CacheLimits(), watchMode: .oneShot)
     }
 
     deinit { task.cancel() }

@@ -51,11 +51,11 @@ struct RevisionWrite: Sendable {
         kept = isWhole ? oldest...new : nil
         let isLarge = bytes.count >= RecipeLimits.largeItem.value
         leftovers = isLarge ? surplus : []
-        var doomed = isLarge ? [] : surplus
+        var deletions = isLarge ? [] : surplus
         // An entry for the new version can exist only if it was created manually. Replace it.
-        if versions.contains(new) { doomed.append(Self.entry(new, of: path)) }
+        if versions.contains(new) { deletions.append(Self.entry(new, of: path)) }
         operations =
-            [.setData(path, bytes, version: version)] + doomed.map { .delete($0) }
+            [.setData(path, bytes, version: version)] + deletions.map { .delete($0) }
             + [.create(Self.entry(new, of: path), bytes, acl: acl)]
     }
 }

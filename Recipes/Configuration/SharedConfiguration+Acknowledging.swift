@@ -58,7 +58,7 @@ extension SharedConfiguration {
                     if case .revision(let revision) = step {
                         answer = try await self.answer(of: subscriber, to: revision, grace, apply)
                     }
-                    if let answer { try await grace.unlessCutOff(client) { try await say(answer) } }
+                    if let answer { try await grace.unlessCutOff(client) { try await store(answer) } }
                 }
             } catch {
                 guard let error = error as? ZooKeeperError, !Task.isCancelled else { return }
@@ -96,7 +96,7 @@ extension SharedConfiguration {
         try check(subscriber)
         let answer = ConfigurationAcknowledgement(
             subscriber: subscriber, version: revision.version, zxid: revision.zxid, refusal: refusal)
-        try await say(answer)
+        try await store(answer)
     }
 
     private func check(_ subscriber: String) throws(ZooKeeperError) {
@@ -105,7 +105,7 @@ extension SharedConfiguration {
         }
     }
 
-    private func say(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
+    private func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
         let node = NodePath.text(of: answer.subscriber, below: appliedPath)
         try await Attempt.run(sessions, at: node, acl: acl, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             try await attempt.register(answer.bytes)

@@ -83,8 +83,8 @@ extension SharedConfiguration {
     private func write(
         _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
-        if let stat = try await writeAsRemembered(bytes, expecting: expectation, attempt) { return stat }
-        var overtaken = 0
+        if let stat = try await writeFromCache(bytes, expecting: expectation, attempt) { return stat }
+        var conflicts = 0
         while true {
             do throws(ZooKeeperError) {
                 switch expectation {
@@ -115,15 +115,15 @@ extension SharedConfiguration {
                     case .version: error.path != path
                     case .nothing: false
                     }
-                overtaken += 1
-                guard isWorthRepeating, overtaken <= RecipeLimits.publications.value else { throw error }
+                conflicts += 1
+                guard isWorthRepeating, conflicts <= RecipeLimits.publications.value else { throw error }
             }
         }
     }
 
     /// Publishes without reading first, using the history cached from this session's last publication. Returns `nil` if
     /// that cache is missing or outdated.
-    private func writeAsRemembered(
+    private func writeFromCache(
         _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat? {
         let known = attempt.client.locals[KnownNodes.self].histories

@@ -64,11 +64,11 @@ extension SharedConfiguration {
                     do {
                         if let change { _ = try await change.fired() }
                         change = nil
-                        let node = try await look()
+                        let node = try await readAndWatch()
                         let isNewSession = hasNewSession
                         hasNewSession = false
                         guard let node else { continue }
-                        if let revision = judge(node) { return .revision(revision) }
+                        if let revision = newRevision(node) { return .revision(revision) }
                         // If the data is unchanged or invalid, the last delivered revision still applies, unless the
                         // node was recreated or the ensemble restored.
                         if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
@@ -93,7 +93,7 @@ extension SharedConfiguration {
             }
 
             /// Reads the node and sets a watch for its next change. Returns `nil` if the node does not exist.
-            private mutating func look() async throws(ZooKeeperError) -> NodeData? {
+            private mutating func readAndWatch() async throws(ZooKeeperError) -> NodeData? {
                 while true {
                     do {
                         let (node, watch) = try await following.client.watchData(at: configuration.path)
@@ -110,7 +110,7 @@ extension SharedConfiguration {
 
             /// Returns the node's data as a revision if it is new and valid, and updates the counts of skipped and
             /// invalid revisions.
-            private mutating func judge(_ node: NodeData) -> ConfigurationRevision<Value>? {
+            private mutating func newRevision(_ node: NodeData) -> ConfigurationRevision<Value>? {
                 guard !configuration.isVacant(node) else { return nil }
                 guard case .new(let missed, let isNewNode) = tracker.look(node.stat) else { return nil }
                 skipped += missed

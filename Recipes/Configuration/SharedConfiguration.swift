@@ -165,7 +165,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 return try await writeNode(bytes, expecting: expectation, client)
             } catch {
                 guard expectation == .nothing, error.code == .nodeExists, error.path == path else { throw error }
-                guard let found = try await lookAfterRefusal(client, error) else { continue }
+                guard let found = try await readConflictingNode(client, error) else { continue }
                 guard isVacant(found) else { throw error }
                 do throws(ZooKeeperError) {
                     try await LastingNode(client, at: path, acl: acl).keep(found.stat)
@@ -179,7 +179,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     }
 
     /// Reads the node that made a create fail. If this client may not read it, throws the create's original error.
-    private func lookAfterRefusal(
+    private func readConflictingNode(
         _ client: ZooKeeperClient, _ refusal: ZooKeeperError
     ) async throws(ZooKeeperError) -> NodeData? {
         do {

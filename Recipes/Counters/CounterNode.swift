@@ -47,7 +47,7 @@ struct CounterNode: Hashable, Sendable {
     private func apply(
         _ tickets: [BatchTicket<Edit>], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> [(BatchTicket<Edit>, Result<SharedCounter.Change, ZooKeeperError>)] {
-        var overtaken = 0
+        var conflicts = 0
         while true {
             let node = try await read(attempt)
             let (first, form) = try decode(node)
@@ -69,8 +69,8 @@ struct CounterNode: Hashable, Sendable {
             guard try await keep(node.stat, attempt) else { continue }
             let isWanted = { results.allSatisfy(\.0.isAwaited) }
             if try await write(bytes, over: node.stat, while: isWanted, attempt) { return results }
-            overtaken += 1
-            if let pause = Self.pause(afterOvertaken: overtaken, random: attempt.client.runtime.random()) {
+            conflicts += 1
+            if let pause = Self.pause(afterConflicts: conflicts, random: attempt.client.runtime.random()) {
                 _ = try await attempt.wait(upTo: pause)
             }
         }
@@ -78,7 +78,7 @@ struct CounterNode: Hashable, Sendable {
 
     /// Returns the backoff after `count` conflicts. There is none after the first. Later ones are random, to separate
     /// the contenders, with a bound that doubles up to 50 ms.
-    static func pause(afterOvertaken count: Int, random: UInt64) -> Duration? {
+    static func pause(afterConflicts count: Int, random: UInt64) -> Duration? {
         guard count > 1 else { return nil }
         let longest = min(500 << min(count - 2, 10), 50_000)
         return .microseconds(random % UInt64(longest) + 1)

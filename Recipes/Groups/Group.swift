@@ -135,7 +135,7 @@ public struct Group: Sendable {
         do throws(ZooKeeperError) {
             let made = try await Attempt.run(client, at: keeper.path, acl: acl, by: deadline, patience: patience) {
                 attempt throws(ZooKeeperError) in
-                try await keeper.join(attempt, waitingFor: attempt.isTry ? .nobody : .everybody, leftovers)
+                try await keeper.join(attempt, waitingFor: attempt.isTry ? .noSession : .anySession, leftovers)
             }
             keeper.begin(made)
             return Membership(keeper)

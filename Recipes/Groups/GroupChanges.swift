@@ -57,8 +57,8 @@ extension Group {
             private mutating func change() async throws(ZooKeeperError) -> GroupChange {
                 while true {
                     do throws(ZooKeeperError) {
-                        if let change = try await look() { return change }
-                        try await waitForNews()
+                        if let change = try await refresh() { return change }
+                        try await waitForEvents()
                     } catch {
                         // This client's watches were removed, so read again and set new ones.
                         if error.code == .noWatcher {
@@ -77,7 +77,7 @@ extension Group {
 
             /// Lists the group if its children may have changed, and reads new or modified members. Returns `nil` if
             /// there is no change to report.
-            private mutating func look() async throws(ZooKeeperError) -> GroupChange? {
+            private mutating func refresh() async throws(ZooKeeperError) -> GroupChange? {
                 while roster.needsListing {
                     do throws(ZooKeeperError) {
                         let names = try await attempt.watchChildren(of: attempt.path).names
@@ -99,7 +99,7 @@ extension Group {
 
             /// Waits until a watch fires, and also collects all other fired watches, so that a burst of changes costs
             /// one round of reads. One-shot watches survive a lost connection without missing events.
-            private mutating func waitForNews() async throws(ZooKeeperError) {
+            private mutating func waitForEvents() async throws(ZooKeeperError) {
                 var limit: Duration?
                 while let changed = try await attempt.wait(upTo: limit) {
                     roster.changed(changed)

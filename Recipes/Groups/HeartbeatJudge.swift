@@ -21,7 +21,7 @@ package struct HeartbeatJudge: Sendable {
     private var records: [NodeName: Record] = [:]
     /// The departed members, in order of departure.
     private var gone: [NodeName] = []
-    private var lastLook: Duration?
+    private var lastPoll: Duration?
 
     package init(suspectAfter: Duration?, deadAfter: Duration?) {
         self.suspectAfter = suspectAfter
@@ -38,8 +38,8 @@ package struct HeartbeatJudge: Sendable {
     package mutating func look(
         _ members: [GroupMember], at now: Duration, afterGap: Bool = false, stalled: Duration = .zero
     ) -> [MemberHealth] {
-        let gap = afterGap ? now - (lastLook ?? now) : stalled
-        lastLook = now
+        let gap = afterGap ? now - (lastPoll ?? now) : stalled
+        lastPoll = now
         var changed: [MemberHealth] = []
         var present: Set<NodeName> = []
         for member in members {

@@ -118,7 +118,7 @@ public struct HeartbeatMonitor: Sendable {
                         }
                         let runtime = attempt.client.runtime
                         let asked = runtime.now.duration(since: start)
-                        let members = try await look()
+                        let members = try await poll()
                         isDue = false
                         let now = runtime.now.duration(since: start)
                         let isAfterGap = connection?.isUnbroken != true
@@ -142,7 +142,7 @@ public struct HeartbeatMonitor: Sendable {
                 }
             }
 
-            private func look() async throws(ZooKeeperError) -> [GroupMember] {
+            private func poll() async throws(ZooKeeperError) -> [GroupMember] {
                 while true {
                     do throws(ZooKeeperError) {
                         let names = try await attempt.watchChildren(of: group.path).names

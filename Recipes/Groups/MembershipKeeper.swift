@@ -16,15 +16,15 @@ final class MembershipKeeper: Sendable {
 
     /// The sessions for whose node a join waits when the name is taken. A node of any other session fails the join.
     enum Waiting {
-        case everybody
-        case nobody
+        case anySession
+        case noSession
         /// Wait only for this member's own lost sessions, whose nodes will expire.
         case sessions(Set<SessionID>)
 
         func includes(_ owner: SessionID) -> Bool {
             switch self {
-            case .everybody: true
-            case .nobody: false
+            case .anySession: true
+            case .noSession: false
             case .sessions(let sessions): sessions.contains(owner)
             }
         }
@@ -187,7 +187,7 @@ final class MembershipKeeper: Sendable {
                 lost = []
                 while ending.value == nil, let incarnation {
                     try await waitUntilGone(incarnation, attempt)
-                    try await join(again: attempt, waitingFor: .nobody)
+                    try await join(again: attempt, waitingFor: .noSession)
                 }
                 return
             } catch {

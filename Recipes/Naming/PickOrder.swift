@@ -17,8 +17,8 @@ package struct PickOrder: Sendable {
         from ids: [NodeName], now: ContinuousClock.Instant, using random: inout some RandomNumberGenerator
     ) -> Int? {
         if !avoided.isEmpty { avoided = avoided.filter { $0.value > now } }
-        let welcome = ids.indices.filter { avoided[ids[$0]] == nil }
-        let candidates = welcome.isEmpty ? Array(ids.indices) : welcome
+        let preferred = ids.indices.filter { avoided[ids[$0]] == nil }
+        let candidates = preferred.isEmpty ? Array(ids.indices) : preferred
         guard !candidates.isEmpty else { return nil }
         let pick: Int
         switch strategy {

@@ -23,7 +23,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         var instance: ServiceInstance<Metadata>
         /// The instance, encoded as the data of its node.
         var data: [UInt8]
-        var upkeep: Task<Void, Never>?
+        var maintenance: Task<Void, Never>?
         /// The session that the node belongs to.
         var client: ZooKeeperClient
     }
@@ -46,8 +46,8 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
 
     deinit {
         guard ending.fire(.released) else { return }
-        let (upkeep, client) = state.withLock { ($0.upkeep, $0.client) }
-        upkeep?.cancel()
+        let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
+        maintenance?.cancel()
         client.cleaner.disown(path)
     }
 
@@ -88,8 +88,8 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     /// - Cost: three requests, because the node is deleted only after checking that this session owns it.
     public func release() async {
         guard ending.fire(.released) else { return }
-        let (upkeep, client) = state.withLock { ($0.upkeep, $0.client) }
-        upkeep?.cancel()
+        let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
+        maintenance?.cancel()
         await client.wait(for: client.cleaner.disown(path))
     }
 
@@ -113,8 +113,8 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         }
         state.withLock { $0.client = client }
         // The task holds the registration weakly, because dropping the registration must end it.
-        let upkeep = Task.detached(executorPreference: client.runtime.executor) { [weak self] in
-            let error = await Self.keepUp(sessions, from: client, at: path, acl) { client in
+        let maintenance = Task.detached(executorPreference: client.runtime.executor) { [weak self] in
+            let error = await Self.maintain(sessions, from: client, at: path, acl) { client in
                 self?.state.withLock { state in
                     state.client = client
                     return state.data
@@ -126,7 +126,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             else { return }
             self?.state.withLock { $0.client }.cleaner.disown(path)
         }
-        state.withLock { $0.upkeep = upkeep }
+        state.withLock { $0.maintenance = maintenance }
     }
 
     /// Maintains the node across sessions.
@@ -134,7 +134,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     /// - Parameter data: is given the session that will own the node, and returns the node's current data, or `nil` to
     ///   stop.
     /// - Returns: the error that stopped the maintenance; `nil` if another session has taken the id.
-    private static func keepUp(
+    private static func maintain(
         _ sessions: any SessionSource, from first: ZooKeeperClient, at path: String, _ acl: [ACL],
         _ data: (ZooKeeperClient) -> [UInt8]?
     ) async -> ZooKeeperError? {
@@ -148,7 +148,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                     guard try await !isTaken(attempt, besides: lost), let now = data(client) else { return nil }
                     try await attempt.register(now)
                 }
-                try await keepUp(Attempt(client, path, acl)) { data(client) }
+                try await maintain(Attempt(client, path, acl)) { data(client) }
                 return nil
             } catch {
                 guard let next = try? sessions.successor(of: client, after: error) else { return error }
@@ -176,7 +176,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     /// Recreates the node whenever it is deleted, until another session owns it.
     ///
     /// - Parameter data: returns the node's current data, or `nil` to stop.
-    private static func keepUp(_ attempt: Attempt, _ data: () -> [UInt8]?) async throws(ZooKeeperError) {
+    private static func maintain(_ attempt: Attempt, _ data: () -> [UInt8]?) async throws(ZooKeeperError) {
         // The data with which this loop has just recreated the node.
         var made: [UInt8]?
         while let now = data() {

@@ -26,19 +26,19 @@ extension Partitioner {
     private func assign(under term: String, _ attempt: Attempt) async throws(ZooKeeperError) {
         while true {
             do throws(ZooKeeperError) {
-                try await keepRight(under: term, attempt)
+                try await maintainAssignment(under: term, attempt)
             } catch {
                 if error.path == term, error.code == .noNode { return }
                 // If another client has changed the assignment or a watch was removed, read everything again.
-                let isOvertaken =
+                let isConflict =
                     error.path == assignmentPath && [.badVersion, .noNode, .nodeExists].contains(error.code)
-                if !isOvertaken, error.code != .noWatcher { try await attempt.recover(from: error) }
+                if !isConflict, error.code != .noWatcher { try await attempt.recover(from: error) }
             }
         }
     }
 
     /// Rewrites the assignment whenever it does not match the current members. Ends only by throwing.
-    private func keepRight(under term: String, _ attempt: Attempt) async throws(ZooKeeperError) -> Never {
+    private func maintainAssignment(under term: String, _ attempt: Attempt) async throws(ZooKeeperError) -> Never {
         var current = try await load(attempt)
         var settled = 0
         while true {

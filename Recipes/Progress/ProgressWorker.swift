@@ -10,15 +10,15 @@ public final class ProgressWorker: Sendable {
     private let board: ProgressBoard
     let membership: Membership
     private let report: Mutex<ProgressReport>
-    private let news: AsyncStream<Void>.Continuation
+    private let updates: AsyncStream<Void>.Continuation
     private let writer: Mutex<Task<Void, Never>?>
 
     init(board: ProgressBoard, membership: Membership, report: ProgressReport) {
         self.board = board
         self.membership = membership
         self.report = Mutex(report)
-        let (stream, news) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-        self.news = news
+        let (stream, updates) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        self.updates = updates
         writer = Mutex(nil)
         let interval = board.interval
         let runtime = board.group.sessions.runtime
@@ -47,7 +47,7 @@ public final class ProgressWorker: Sendable {
             if let total { report.total = total }
             if let text { report.text = text }
         }
-        news.yield()
+        updates.yield()
     }
 
     /// Adds to the number of completed units.
@@ -56,7 +56,7 @@ public final class ProgressWorker: Sendable {
             let (sum, overflow) = report.done.addingReportingOverflow(units)
             if !overflow { report.done = sum }
         }
-        news.yield()
+        updates.yield()
     }
 
     /// Ends the worker, and stores its final report for later readers.
@@ -82,12 +82,12 @@ public final class ProgressWorker: Sendable {
         do {
             try await membership.update(try current.configurationBytes())
         } catch {
-            if membership.isMember { news.yield() }
+            if membership.isMember { updates.yield() }
         }
     }
 
     private func stop() {
-        news.finish()
+        updates.finish()
         writer.withLock { $0 }?.cancel()
     }
 }

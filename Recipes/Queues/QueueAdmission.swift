@@ -21,11 +21,11 @@ struct QueueAdmission {
     /// How many more items may be put without counting the queue again, and the queue limit for which that holds.
     private var credit = (items: 0, limit: 0)
     /// Whether sequence numbers were left when this client last saw the queue's counter.
-    private var hasNumbers = false
+    private var hasSequenceNumbers = false
 
     /// Admits items if the cached state allows it. Returns `false` if the caller has to read the queue's `Stat` first.
-    mutating func admitUnseen(_ count: Int, limit: Int?) -> Bool {
-        guard hasNumbers, limit == nil || limit == credit.limit && credit.items >= count else { return false }
+    mutating func admitFromCache(_ count: Int, limit: Int?) -> Bool {
+        guard hasSequenceNumbers, limit == nil || limit == credit.limit && credit.items >= count else { return false }
         credit.items = max(0, credit.items - count)
         admitted += count
         return true
@@ -38,8 +38,8 @@ struct QueueAdmission {
     ///   - pins: the number of its children that are not items; see ``LastingNode``.
     ///   - counted: the value of ``finished`` before the `Stat` was requested.
     mutating func admit(_ count: Int, limit: Int?, queue: Stat?, pins: Int = 0, counted: Int) -> Verdict {
-        hasNumbers = Self.hasNumbers(queue)
-        guard hasNumbers else { return .exhausted }
+        hasSequenceNumbers = Self.hasSequenceNumbers(queue)
+        guard hasSequenceNumbers else { return .exhausted }
         credit.items = 0
         if let limit {
             let room = limit - max(0, Int(queue?.numChildren ?? 0) - pins) - count
@@ -57,11 +57,11 @@ struct QueueAdmission {
     /// - Parameter sequence: the sequence number of the last item, if it is known.
     mutating func finish(_ count: Int, sequence: Int32?) {
         finished += count
-        if let sequence, !(0..<QueueItemName.lastSequence).contains(sequence) { hasNumbers = false }
+        if let sequence, !(0..<QueueItemName.lastSequence).contains(sequence) { hasSequenceNumbers = false }
     }
 
     /// Returns whether the queue's next sequence number is still in the range allowed for items.
-    static func hasNumbers(_ queue: Stat?) -> Bool {
+    static func hasSequenceNumbers(_ queue: Stat?) -> Bool {
         queue.map { SequentialName.nextNumber(below: $0) <= QueueItemName.lastSequence } ?? true
     }
 

@@ -36,8 +36,8 @@ extension QueueNodes {
 
     /// Returns the operation that restores a taken item: at the end of the queue, or under its old name if the sequence
     /// numbers are exhausted.
-    func restoration(of candidate: QueueCandidate, hasNumbers: Bool, acl: [ACL]) -> WriteOperation {
-        hasNumbers
+    func restoration(of candidate: QueueCandidate, hasSequenceNumbers: Bool, acl: [ACL]) -> WriteOperation {
+        hasSequenceNumbers
             ? .create(prefix(of: candidate), candidate.data, mode: .persistentSequential, acl: acl)
             : .create(item(candidate.name), candidate.data, acl: acl)
     }

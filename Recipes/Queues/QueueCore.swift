@@ -57,13 +57,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// How many items there are, claimed ones included.
     func count() async throws(ZooKeeperError) -> Int {
-        let (queue, pins) = try await look()
+        let (queue, pins) = try await statAndPins()
         return max(0, Int(queue?.numChildren ?? 0) - pins)
     }
 
     /// Returns the `Stat` of the queue's node and its number of pins, 0 or 1. A pin is not an item, but a child that
     /// keeps a value stored in the node from being removed; see ``LastingNode``.
-    private func look() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
+    private func statAndPins() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
         let queue = try await client.exists(nodes.items)
         // Skip the request for the pin if the node was never written and no listing has shown one. Such a node has a
         // pin only if a writer stopped between pinning and writing.
@@ -93,10 +93,10 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// - Parameter rest: the payloads still to put. Each batch is removed from it once that batch is in the queue.
     /// - Returns: `false` if a non-blocking call found the queue full. Earlier batches stay in the queue.
     func put(
-        _ rest: inout ArraySlice<[UInt8]>, prefix: String, _ patience: QueuePatience
+        _ rest: inout ArraySlice<[UInt8]>, prefix: String, _ waitPolicy: QueueWaitPolicy
     ) async throws(ZooKeeperError) -> Bool {
         let path = NodePath.text(of: prefix, below: nodes.items)
-        let (deadline, waits) = (deadline(patience), patience.waits)
+        let (deadline, waits) = (deadline(waitPolicy), waitPolicy.waits)
         var countLimit = min(Self.batchLimit, settings.limit ?? .max)
         while !rest.isEmpty {
             var batch: [WriteOperation] = []
@@ -114,7 +114,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 guard isPut else { return false }
             } catch {
                 guard error.code == .badArguments, !(error.underlying is UnknownOutcome) else { throw error }
-                guard creates.count > 1 else { throw refusal(of: rest.first?.count ?? 0, error) }
+                guard creates.count > 1 else { throw oversizeError(of: rest.first?.count ?? 0, error) }
                 // The batch may exceed these servers' request size limit although each item fits, so halve the batch.
                 countLimit = creates.count / 2
                 continue
@@ -124,7 +124,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         return true
     }
 
-    private func refusal(of bytes: Int, _ error: ZooKeeperError) -> ZooKeeperError {
+    private func oversizeError(of bytes: Int, _ error: ZooKeeperError) -> ZooKeeperError {
         ZooKeeperError(
             error.code, path: settings.path, message: "an item of \(bytes) bytes was not put: \(error.message)",
             underlying: error.underlying)
@@ -134,33 +134,33 @@ final class QueueCore<Item: QueueItem>: Sendable {
         _ creates: [WriteOperation], waits: Bool, _ expiry: Expiry
     ) async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
-            if try await putIfRoom(creates, insists: !waits, expiry) { return true }
+            if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
             guard waits else { return false }
             // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
-            let place = try await standInLine(putters)
+            let place = try await waitForTurn(putters)
             defer { place.abandon() }
             repeat {
                 try await waitForRoom(for: creates.count)
-            } while try await !putIfRoom(creates, insists: true, expiry)
+            } while try await !putIfRoom(creates, waitsForPuts: true, expiry)
             return true
         } catch {
-            throw explained(error, expiry)
+            throw explainCancellation(error, expiry)
         }
     }
 
     /// Puts items in one transaction, exactly once as long as the session lives. Returns `false` if there is no room.
     ///
-    /// - Parameter insists: see ``QueueProducer/admit(_:limit:at:insists:look:)``.
+    /// - Parameter waitsForPuts: see ``QueueProducer/admit(_:limit:at:waitsForPuts:look:)``.
     private func putIfRoom(
-        _ creates: [WriteOperation], insists: Bool, _ expiry: Expiry
+        _ creates: [WriteOperation], waitsForPuts: Bool, _ expiry: Expiry
     ) async throws(ZooKeeperError) -> Bool {
         try await awaitConnection()
         var isFirst = false
         let hasRoom = try await producer.admit(
-            creates.count, limit: settings.limit, at: settings.path, insists: insists
+            creates.count, limit: settings.limit, at: settings.path, waitsForPuts: waitsForPuts
         ) {
             () async throws(ZooKeeperError) in
-            let look = try await lookSurely()
+            let look = try await statWithRetry()
             isFirst = look.queue == nil
             return look
         }
@@ -185,7 +185,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Puts the items of several calls in one transaction. If the servers reject it, retries each call separately.
     private func put(_ tickets: [BatchTicket<QueuePut>]) async {
-        let padding = QueueRoom.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
+        let padding = QueuePadding.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
         var sent = tickets
         do throws(ZooKeeperError) {
             // The session may have ended while this batch waited for earlier ones. Failing before anything is sent lets
@@ -209,62 +209,62 @@ final class QueueCore<Item: QueueItem>: Sendable {
     }
 
     /// Reads the `Stat` and pin count of the queue's node, retrying after lost connections.
-    private func lookSurely() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
-        try await makeAttempt().repeating { () async throws(ZooKeeperError) in try await look() }
+    private func statWithRetry() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
+        try await makeAttempt().repeating { () async throws(ZooKeeperError) in try await statAndPins() }
     }
 
     // MARK: - Taking and claiming
 
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
-    func take(upTo count: Int, _ patience: QueuePatience) async throws(ZooKeeperError) -> [Item]? {
+    func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
-        return try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> [Item]? in
-            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
-                try await self.takeNow(upTo: count, sighting)?.map(\.item)
+        return try await deadline(waitPolicy).limit { (expiry: Expiry) async throws(ZooKeeperError) -> [Item]? in
+            try await self.get(waits: waitPolicy.waits, expiry) { snapshot throws(ZooKeeperError) in
+                try await self.takeNow(upTo: count, snapshot)?.map(\.item)
             }
         }
     }
 
     /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
-    func claim(_ patience: QueuePatience) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await deadline(patience).limit { (expiry: Expiry) async throws(ZooKeeperError) -> QueueDelivery<Item>? in
-            try await self.get(waits: patience.waits, expiry) { sighting throws(ZooKeeperError) in
-                try await self.claimNow(sighting)
+    func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
+        try await deadline(waitPolicy).limit { (expiry: Expiry) async throws(ZooKeeperError) -> QueueDelivery<Item>? in
+            try await self.get(waits: waitPolicy.waits, expiry) { snapshot throws(ZooKeeperError) in
+                try await self.claimNow(snapshot)
             }
         }
     }
 
     /// Calls `getNow` until it returns a value, waiting in the line of consumers between attempts. If `waits` is false,
     /// tries only once.
-    private func get<Got: Sendable>(
-        waits: Bool, _ expiry: Expiry, _ getNow: (QueueSighting?) async throws(ZooKeeperError) -> Got?
-    ) async throws(ZooKeeperError) -> Got? {
+    private func get<Value: Sendable>(
+        waits: Bool, _ expiry: Expiry, _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
+    ) async throws(ZooKeeperError) -> Value? {
         var place: Hold?
-        var sighting: QueueSighting?
+        var snapshot: QueueSnapshot?
         defer { place?.abandon() }
         do throws(ZooKeeperError) {
             while true {
-                if let got = try await getNow(sighting.take()) { return got }
+                if let got = try await getNow(snapshot.take()) { return got }
                 guard waits else { return nil }
-                if place?.isLive != true { place = try await standInLine(takers) }
-                sighting = try await waitForItem()
+                if place?.isLive != true { place = try await waitForTurn(takers) }
+                snapshot = try await waitForItem()
                 // There is an item for the next waiter too, so leave the line now and let that waiter proceed in
                 // parallel.
-                if sighting?.hasSeveral == true {
+                if snapshot?.hasSeveral == true {
                     place?.abandon()
                     place = nil
                 }
             }
         } catch {
-            throw explained(error, expiry)
+            throw explainCancellation(error, expiry)
         }
     }
 
     /// Takes free items in one transaction; `nil` if there are none.
-    private func takeNow(upTo count: Int, _ sighting: QueueSighting?) async throws(ZooKeeperError) -> [QueueGot<Item>]?
+    private func takeNow(upTo count: Int, _ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> [DrawnItem<Item>]?
     {
         while true {
-            var drawn = try await draw(upTo: count, claims: false, from: sighting)
+            var drawn = try await draw(upTo: count, claims: false, from: snapshot)
             if drawn.isEmpty { return nil }
             while !drawn.isEmpty {
                 let chosen = drawn
@@ -279,9 +279,9 @@ final class QueueCore<Item: QueueItem>: Sendable {
     }
 
     /// Claims a free item; `nil` if there is none.
-    private func claimNow(_ sighting: QueueSighting?) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
+    private func claimNow(_ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
         while true {
-            var drawn = try await draw(upTo: 1, claims: true, from: sighting)
+            var drawn = try await draw(upTo: 1, claims: true, from: snapshot)
             if client.scopes.isClosing {
                 // The client is closing, so the item would not be processed, yet a claim would count as a delivery.
                 state.withLock { $0.window.giveBack(drawn.map(\.candidate)) }
@@ -297,7 +297,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 // Another library has put an item so large that the claim exceeds the request size limit. Skip it; it
                 // can only be taken.
                 guard error.code == .badArguments, !QueueClaiming.refusesLargeItems else { throw error }
-                state.withLock { $0.window.passOver(got.candidate) }
+                state.withLock { $0.window.skip(got.candidate) }
             }
         }
     }
@@ -306,12 +306,12 @@ final class QueueCore<Item: QueueItem>: Sendable {
     ///
     /// - Returns: `nil` if another client got one of the items first. That item is then removed from `drawn`.
     private func settle<R: Sendable>(
-        _ drawn: inout [QueueGot<Item>], _ transaction: @escaping @Sendable () async throws(ZooKeeperError) -> R
+        _ drawn: inout [DrawnItem<Item>], _ transaction: @escaping @Sendable () async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R? {
         do throws(ZooKeeperError) {
             let result = try await client.runToEnd(transaction)
             state.withLock { state in
-                for got in drawn { state.window.settleWon(got.candidate) }
+                for got in drawn { state.window.recordWin(got.candidate) }
             }
             return result
         } catch {
@@ -320,7 +320,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 throw error
             }
             let lost = drawn.remove(at: place)
-            state.withLock { $0.window.settleLost(lost.candidate) }
+            state.withLock { $0.window.recordLoss(lost.candidate) }
             return nil
         }
     }
@@ -336,7 +336,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         do throws(ZooKeeperError) {
             while true {
                 do throws(ZooKeeperError) {
-                    var zxid = mayHave ? try await client.trace(of: id, at: path)?.czxid : nil
+                    var zxid = mayHave ? try await client.findWrite(of: id, at: path)?.czxid : nil
                     if zxid == nil {
                         mayHave = true
                         let results = try await perform(operations, on: [candidate])
@@ -358,7 +358,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
             if mayHave, !error.isSessionOver {
                 client.cleaner.start { client throws(ZooKeeperError) in
                     try await client.sync(path)
-                    if try await client.trace(of: id, at: path) != nil { try await client.deleteIfPresent(path) }
+                    if try await client.findWrite(of: id, at: path) != nil { try await client.deleteIfPresent(path) }
                 }
             }
             throw error
@@ -373,9 +373,9 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - claims: whether the caller will claim the items. If so, the search skips claimed items before it reads them,
     ///     and the delivery limit applies.
-    ///   - sighting: the listing that ended the caller's wait. The search uses it in place of its first listing.
-    func draw(upTo count: Int, claims: Bool, from sighting: QueueSighting? = nil) async throws(ZooKeeperError)
-        -> [QueueGot<Item>]
+    ///   - snapshot: the listing that ended the caller's wait. The search uses it in place of its first listing.
+    func draw(upTo count: Int, claims: Bool, from snapshot: QueueSnapshot? = nil) async throws(ZooKeeperError)
+        -> [DrawnItem<Item>]
     {
         try await awaitConnection()
         let earlier = state.withLock { state in
@@ -386,16 +386,16 @@ final class QueueCore<Item: QueueItem>: Sendable {
             state.draws += 1
             return state.window.searches
         }
-        var sighting = sighting
+        var snapshot = snapshot
         while true {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             if candidates.isEmpty {
-                let (number, hasFound) = try await readAhead(upTo: count, claims: claims, sighting.take())
+                let (number, hasFound) = try await readAhead(upTo: count, claims: claims, snapshot.take())
                 // A search that began before this call may have missed items put since then, so it does not prove the
                 // queue empty.
                 guard hasFound || number <= earlier else { return [] }
             } else {
-                let drawn = try await sort(candidates, claims: claims)
+                let drawn = try await deliverable(candidates, claims: claims)
                 if !drawn.isEmpty { return drawn }
             }
             try await awaitConnection()
@@ -406,16 +406,16 @@ final class QueueCore<Item: QueueItem>: Sendable {
     ///
     /// - Returns: the serial number of the search, and whether it found a free item.
     private func readAhead(
-        upTo count: Int, claims: Bool, _ sighting: QueueSighting?
+        upTo count: Int, claims: Bool, _ snapshot: QueueSnapshot?
     ) async throws(ZooKeeperError) -> (Int, Bool) {
-        var seen: QueueSighting?
+        var seen: QueueSnapshot?
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
             if state.incarnation == nil { state.window.reset() }
             // Reuse the caller's listing only if no other draw has begun since. Such a draw may share this search, and
             // needs a listing made after its own start.
-            if sighting?.draws == state.draws - 1 { seen = sighting }
+            if snapshot?.draws == state.draws - 1 { seen = snapshot }
             var random = state.random
             let search = state.window.search(for: count, using: &random)
             let shared = SharedSearch(number: state.window.searches)
@@ -445,14 +445,14 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. It is then read concurrently with the
     ///   search.
     private func run(
-        _ search: QueueSearch, _ sighting: QueueSighting?, claims: Bool, isFirst: Bool
+        _ search: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool, isFirst: Bool
     ) async -> Result<Bool, ZooKeeperError> {
         // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
         // before it is taken.
         async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
         let result: Result<QueueSearch, ZooKeeperError>
         do throws(ZooKeeperError) {
-            result = .success(try await complete(search, sighting, claims: claims))
+            result = .success(try await complete(search, snapshot, claims: claims))
         } catch {
             result = .failure(error)
         }
@@ -471,13 +471,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Reads items until a free one is found, trying cached names before it lists the queue. Lists the claims only when
     /// they can affect the result.
     private func complete(
-        _ start: QueueSearch, _ sighting: QueueSighting?, claims: Bool
+        _ start: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool
     ) async throws(ZooKeeperError) -> QueueSearch {
         let now = client.runtime.wallTime.milliseconds
         var (search, knowsClaims) = (start, false)
-        if let sighting {
-            search.list(sighting.free)
-            search.learnFirst(sighting.first)
+        if let snapshot {
+            search.list(snapshot.free)
+            search.learnFirst(snapshot.first)
             knowsClaims = true
         }
         while search.found.isEmpty {
@@ -493,7 +493,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                     knowsClaims = false
                     guard claims, !search.names.isEmpty else { continue }
                 }
-                search.leaveOut(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
+                search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
                 knowsClaims = true
             } catch {
                 try await recover(from: error)
@@ -505,21 +505,23 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item
     /// that cannot be decoded, or has reached the delivery limit, goes to the dead letters.
-    private func sort(_ candidates: [QueueCandidate], claims: Bool) async throws(ZooKeeperError) -> [QueueGot<Item>] {
+    private func deliverable(_ candidates: [QueueCandidate], claims: Bool) async throws(ZooKeeperError) -> [DrawnItem<
+        Item
+    >] {
         let deliveryLimit = claims ? settings.deliveryLimit ?? .max : .max
-        var usable: [QueueGot<Item>] = []
+        var usable: [DrawnItem<Item>] = []
         for (place, candidate) in candidates.enumerated() {
             let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
             // The decoding error is dropped, because a reader of the dead letters can reproduce it from the bytes.
             if contents.count == 1, candidate.version < deliveryLimit, let item = try? Item(queueBytes: contents[0]) {
-                usable.append(QueueGot(item: item, candidate: candidate, bytes: contents[0]))
+                usable.append(DrawnItem(item: item, candidate: candidate, bytes: contents[0]))
                 continue
             }
             do {
                 if contents.count > 1 {
-                    try await part(candidate, contents)
+                    try await split(candidate, contents)
                 } else {
-                    try await bury(candidate, contents)
+                    try await moveToDeadLetters(candidate, contents)
                 }
             } catch {
                 let untried = usable.map(\.candidate) + candidates[place...]
@@ -534,7 +536,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Joins a first-in, first-out line of waiters, and returns on reaching its head. Only the head watches the queue,
     /// so a change wakes one client.
-    private func standInLine(_ line: Contenders) async throws(ZooKeeperError) -> Hold {
+    private func waitForTurn(_ line: Contenders) async throws(ZooKeeperError) -> Hold {
         guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
             preconditionFailure("whoever waits without limit gets a place or an error")
         }
@@ -579,29 +581,29 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.
     ///
     /// - Returns: the listing that shows the item; `nil` if the caller has to search beyond the head of a long queue.
-    private func waitForItem() async throws(ZooKeeperError) -> QueueSighting? {
+    private func waitForItem() async throws(ZooKeeperError) -> QueueSnapshot? {
         let attempt = makeAttempt()
-        var foreseen: String?
+        var predicted: String?
         while true {
             do throws(ZooKeeperError) {
                 let draws = state.withLock { $0.draws }
                 let isLong = listing.isLong
-                let look = isLong ? try await lookAtLongQueue(attempt) : try await look(foreseen, attempt)
+                let look = isLong ? try await watchLongQueue(attempt) : try await watchQueue(predicted, attempt)
                 let ignored = state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] }
                 var free = look.items
                 free.names.removeAll { look.claimed.contains($0.text) }
                 let useful = ignored.isEmpty ? free.names : free.names.filter { !ignored.contains($0.text) }
                 let now = client.runtime.wallTime.milliseconds
                 let due = settings.ordering == .due ? useful.prefix { $0.rank <= now }.count : useful.count
-                if due > 0 { return QueueSighting(free: free, first: look.first, hasSeveral: due > 1, draws: draws) }
-                foreseen = look.nextName
+                if due > 0 { return QueueSnapshot(free: free, first: look.first, hasSeveral: due > 1, draws: draws) }
+                predicted = look.nextName
                 try await renewIncarnation()
                 // Sleep for at most a minute, because the wall clock may be adjusted meanwhile.
                 let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
                 let limit = isLong ? min(untilNext ?? QueueListing.recheck, QueueListing.recheck) : untilNext
                 _ = try await attempt.wait(upTo: limit)
                 // The listed head of the queue has no usable item, but more items follow it.
-                if free.isCut, useful.isEmpty { return nil }
+                if free.isTruncated, useful.isEmpty { return nil }
             } catch {
                 try await attempt.recover(from: error)
             }
@@ -609,7 +611,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     }
 
     /// The items and claims that a waiting consumer has listed. Watches on them wake the consumer when they change.
-    private struct Look {
+    private struct WatchedQueue {
         let items: QueueHead
         let claimed: Set<NodeName>
         var first: (name: String, node: NodeData)?
@@ -619,13 +621,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Lists and watches the items and the claims in one round trip.
     ///
-    /// - Parameter foreseen: the predicted name of a new item, whose data is read in the same round trip.
-    private func look(_ foreseen: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> Look {
+    /// - Parameter predicted: the predicted name of a new item, whose data is read in the same round trip.
+    private func watchQueue(_ predicted: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> WatchedQueue {
         while true {
             var pipeline = Pipeline(client)
             let items = pipeline.watchNames(below: nodes.items)
             let claims = pipeline.watchNames(below: nodes.claims)
-            let first = foreseen.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
+            let first = predicted.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
             await pipeline.send()
             guard let (children, change) = try await items.valueIfPresent() else {
                 // The node is persistent, because an empty container would be removed and its sequence numbers would
@@ -634,7 +636,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 continue
             }
             attempt.arm(change, .children)
-            var look = Look(
+            var look = WatchedQueue(
                 items: listing.listed(children.names, with: client), claimed: try await claimed(claims, attempt))
             // This read is speculative. If it fails, the search reads the item again and handles the error.
             if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
@@ -645,13 +647,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
         }
     }
 
-    private func lookAtLongQueue(_ attempt: Attempt) async throws(ZooKeeperError) -> Look {
+    private func watchLongQueue(_ attempt: Attempt) async throws(ZooKeeperError) -> WatchedQueue {
         var pipeline = Pipeline(client)
         let claims = pipeline.watchNames(below: nodes.claims)
         await pipeline.send()
         let items = try await listing.names(all: false, with: client)
         listing.whenChanged(attempt.bell)
-        return Look(items: items, claimed: try await claimed(claims, attempt))
+        return WatchedQueue(items: items, claimed: try await claimed(claims, attempt))
     }
 
     /// Returns the names of the claimed items. Keeps the watch only if there are claims, since only the release of a
@@ -680,20 +682,20 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Splits a node that holds several Curator items into one node for each, at the end of the queue. The items go to
     /// the dead letters if the queue's sequence numbers are exhausted.
-    private func part(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+    private func split(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
         } catch let error where error.code == .sequenceExhausted {
-            try await bury(candidate, contents)
+            try await moveToDeadLetters(candidate, contents)
         }
     }
 
     /// Moves an item to the dead letters. If their sequence numbers are exhausted, this client skips the item instead.
-    private func bury(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+    private func moveToDeadLetters(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
         } catch let error where error.code == .sequenceExhausted {
-            state.withLock { $0.window.passOver(candidate) }
+            state.withLock { $0.window.skip(candidate) }
         }
     }
 
@@ -711,7 +713,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
             // Ignore the error if the item has already been moved or taken, whether by this client or by another.
             guard nodes.isLost(candidate, to: error) else { throw error }
         }
-        state.withLock { $0.window.settleWon(candidate) }
+        state.withLock { $0.window.recordWin(candidate) }
     }
 
     /// Removes the candidates and performs `creates` in one transaction. Retrying after a lost reply is safe: if the
@@ -742,7 +744,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         let path = NodePath.text(of: prefix, below: nodes.items)
         var count = 0
         while count < limit {
-            guard QueueAdmission.hasNumbers(try await lookSurely().queue) else {
+            guard QueueAdmission.hasSequenceNumbers(try await statWithRetry().queue) else {
                 throw ZooKeeperError(.sequenceExhausted, path: settings.path)
             }
             let moved = try await letters.moveFirst(upTo: min(limit - count, Self.batchLimit)) { [settings] letter in
@@ -831,11 +833,11 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.
     private func confirm(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) {
-        let doubted = state.withLock { state in candidates.filter { state.incarnation?.contains($0) != true } }
-        guard !doubted.isEmpty else { return }
+        let unverified = state.withLock { state in candidates.filter { state.incarnation?.contains($0) != true } }
+        guard !unverified.isEmpty else { return }
         try await client.sync(nodes.items)
-        let found = try await client.dataOfMany(doubted.map { nodes.item($0.name) })
-        for (candidate, node) in zip(doubted, found) where node?.stat.czxid != candidate.created {
+        let found = try await client.dataOfMany(unverified.map { nodes.item($0.name) })
+        for (candidate, node) in zip(unverified, found) where node?.stat.czxid != candidate.created {
             throw ZooKeeperError(.noNode, path: nodes.item(candidate.name))
         }
     }
@@ -844,7 +846,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// shows after a lost reply whether the transaction was applied.
     ///
     /// - Parameters:
-    ///   - padding: the number of bytes to add to the request; see ``QueueRoom``.
+    ///   - padding: the number of bytes to add to the request; see ``QueuePadding``.
     ///   - taking: the items that the transaction removes. If it was applied but the call is cancelled, they are
     ///     restored in the background.
     ///   - operations: called each time the transaction is sent.
@@ -864,7 +866,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
             while true {
                 var isSending = false
                 do throws(ZooKeeperError) {
-                    let isDone = mayBeDone ? try await client.trace(of: id, at: mark.path) != nil : false
+                    let isDone = mayBeDone ? try await client.findWrite(of: id, at: mark.path) != nil : false
                     var results: [OperationResult]?
                     if !isDone {
                         (mayBeDone, isSending) = (true, true)
@@ -912,11 +914,13 @@ final class QueueCore<Item: QueueItem>: Sendable {
             var pipeline = Pipeline(client)
             let parent = pipeline.exists(nodes.items)
             await pipeline.send()
-            guard try await client.trace(of: attempt, at: mark.path, consistency: .latest) != nil else {
+            guard try await client.findWrite(of: attempt, at: mark.path, consistency: .latest) != nil else {
                 return try await client.deleteIfPresent(mark.path)
             }
-            let hasNumbers = QueueAdmission.hasNumbers(try await parent.value())
-            let creates = items.map { nodes.restoration(of: $0, hasNumbers: hasNumbers, acl: settings.acl) }
+            let hasSequenceNumbers = QueueAdmission.hasSequenceNumbers(try await parent.value())
+            let creates = items.map {
+                nodes.restoration(of: $0, hasSequenceNumbers: hasSequenceNumbers, acl: settings.acl)
+            }
             _ = try await perform([.delete(mark.path)] + creates)
         }
         client.cleaner.run(work, for: repair)
@@ -934,22 +938,22 @@ final class QueueCore<Item: QueueItem>: Sendable {
     }
 
     /// Returns the deadline of a call. A non-blocking call ends as soon as there is no connection.
-    private func deadline(_ patience: QueuePatience) -> Deadline {
-        switch patience {
+    private func deadline(_ waitPolicy: QueueWaitPolicy) -> Deadline {
+        switch waitPolicy {
         case .once: Deadline(whileConnected: client, path: settings.path)
         case .until(let deadline): deadline
         }
     }
 
     /// Turns `cancelled` into `deadlineExceeded` if the deadline caused the cancellation. Other errors are unchanged.
-    private func explained(_ error: ZooKeeperError, _ expiry: Expiry) -> ZooKeeperError {
+    private func explainCancellation(_ error: ZooKeeperError, _ expiry: Expiry) -> ZooKeeperError {
         guard error.code == .cancelled else { return error }
         let code: ZooKeeperError.Code = expiry.isSet ? .deadlineExceeded : .cancelled
         // Name a skipped item in the message, so that the user learns why a non-empty queue delivered nothing.
-        let passedOver = state.withLock { $0.window.passedOver }.min()
+        let skipped = state.withLock { $0.window.skipped }.min()
         return ZooKeeperError(
             code, path: settings.path,
-            message: passedOver.map {
+            message: skipped.map {
                 "\(code.explanation); \($0.text) leaves no room for a claim and can only be taken"
             })
     }
@@ -968,7 +972,7 @@ private struct SharedSearch {
 /// Encodes the data of a claim node: the attempt id, a space, and the consumer's identity, truncated if it is too long.
 enum QueueClaim {
     static func data(_ attempt: AttemptID, identity: String) -> [UInt8] {
-        Array("\(attempt.text) \(identity.prefix(bytes: QueueRoom.identityBytes))".utf8)
+        Array("\(attempt.text) \(identity.prefix(bytes: QueuePadding.identityBytes))".utf8)
     }
 
     static func identity(in data: [UInt8]) -> String {
@@ -1008,7 +1012,7 @@ package enum QueueClaiming {
 }
 
 /// A decoded item from the read-ahead window, which the caller can now try to take or claim.
-struct QueueGot<Item: QueueItem>: Sendable {
+struct DrawnItem<Item: QueueItem>: Sendable {
     let item: Item
     let candidate: QueueCandidate
     /// The item's bytes, without Curator's envelope.
@@ -1016,7 +1020,7 @@ struct QueueGot<Item: QueueItem>: Sendable {
 }
 
 /// The listing that ended a consumer's wait. The following search reuses it to save a round trip.
-struct QueueSighting: Sendable {
+struct QueueSnapshot: Sendable {
     /// The items that are not claimed.
     let free: QueueHead
     /// An item whose name was predicted, so that its data was read in the same round trip as the listing.
@@ -1045,7 +1049,7 @@ extension ZooKeeperClient {
 
     /// Returns the `Stat` of a mark or claim if this session owns it and it holds the attempt's id, which proves that
     /// the attempt's transaction was applied. Otherwise returns `nil`.
-    fileprivate func trace(of attempt: AttemptID, at path: String, consistency: ReadConsistency = .sequential)
+    fileprivate func findWrite(of attempt: AttemptID, at path: String, consistency: ReadConsistency = .sequential)
         async throws(ZooKeeperError) -> Stat?
     {
         do throws(ZooKeeperError) {
@@ -1059,7 +1063,7 @@ extension ZooKeeperClient {
 }
 
 /// How long a call waits for an item, for room, or for a connection.
-enum QueuePatience: Sendable {
+enum QueueWaitPolicy: Sendable {
     case once
     case until(Deadline)
 

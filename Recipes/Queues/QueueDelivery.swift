@@ -24,7 +24,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// Fires when the servers have replied to the request that ends the claim; `nil` until that request is started.
     private let settlement = Mutex<OneShot<Void>?>(nil)
 
-    init(_ got: QueueGot<Item>, claimed: Zxid, core: QueueCore<Item>) {
+    init(_ got: DrawnItem<Item>, claimed: Zxid, core: QueueCore<Item>) {
         item = got.item
         name = got.candidate.name.text
         count = Int(got.candidate.version) + 1

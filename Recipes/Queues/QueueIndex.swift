@@ -4,7 +4,7 @@ import ConclaveCore
 struct QueueHead: Sendable {
     var names: [QueueItemName]
     /// Whether the queue has more items than `names` holds.
-    var isCut = false
+    var isTruncated = false
 }
 
 extension QueueHead {
@@ -33,7 +33,7 @@ struct QueueIndex: Sendable {
     var count: Int { reversed.count }
 
     func head(upTo limit: Int) -> QueueHead {
-        QueueHead(names: reversed.suffix(limit).reversed(), isCut: reversed.count > limit)
+        QueueHead(names: reversed.suffix(limit).reversed(), isTruncated: reversed.count > limit)
     }
 
     /// Applies the events that arrived while the listing was read. Only the last event for each child is applied,

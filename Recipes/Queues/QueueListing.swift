@@ -8,7 +8,7 @@ import Synchronization
 /// listed once and cached in a ``QueueIndex``. A persistent watch delivers the changes, and the parent's `Stat` proves
 /// that no change is missing.
 final class QueueListing: Sendable {
-    private struct Kept {
+    private struct CachedIndex {
         let watch: PersistentWatch
         let connection: UInt32
         var index: QueueIndex
@@ -16,7 +16,7 @@ final class QueueListing: Sendable {
 
     private struct State {
         var isLong = false
-        var kept: Kept?
+        var cached: CachedIndex?
     }
 
     /// The interval at which a waiter checks whether its persistent watch has missed an event; see
@@ -40,8 +40,8 @@ final class QueueListing: Sendable {
     /// - Parameter all: whether to return every name of a long queue instead of only its head.
     func names(all: Bool, with client: ZooKeeperClient) async throws(ZooKeeperError) -> QueueHead {
         let limit = all ? .max : 2 * RecipeLimits.spread.value
-        if state.withLock({ $0.kept != nil }), let parent = try await client.exists(path),
-            let head = keptHead(upTo: limit, parent, client.connectionNumber)
+        if state.withLock({ $0.cached != nil }), let parent = try await client.exists(path),
+            let head = cachedHead(upTo: limit, parent, client.connectionNumber)
         {
             return head
         }
@@ -66,7 +66,9 @@ final class QueueListing: Sendable {
         var index = QueueIndex(children.names, of: children.stat, ordering: ordering)
         index.catchUp(early)
         // Return the old value from the closure, so that it is released outside the lock.
-        _ = state.withLock { exchange(&$0.kept, with: Kept(watch: watch, connection: connection, index: index)) }
+        _ = state.withLock {
+            exchange(&$0.cached, with: CachedIndex(watch: watch, connection: connection, index: index))
+        }
         return index.head(upTo: limit)
     }
 
@@ -81,21 +83,23 @@ final class QueueListing: Sendable {
 
     /// Calls the observer, on any thread, once the items may have changed since the last ``names(all:with:)``.
     func whenChanged(_ observer: @escaping @Sendable () -> Void) {
-        guard let watch = state.withLock({ $0.kept?.watch }) else { return observer() }
+        guard let watch = state.withLock({ $0.cached?.watch }) else { return observer() }
         watch.whenUnread(observer)
     }
 
-    private func keptHead(upTo limit: Int, _ parent: Stat, _ connection: UInt32) -> QueueHead? {
-        let (head, _) = state.withLock { state -> (QueueHead?, Kept?) in
-            guard var kept = state.kept.take() else { return (nil, nil) }
+    private func cachedHead(upTo limit: Int, _ parent: Stat, _ connection: UInt32) -> QueueHead? {
+        let (head, _) = state.withLock { state -> (QueueHead?, CachedIndex?) in
+            guard var cached = state.cached.take() else { return (nil, nil) }
             // Drop the index if the connection has changed or the watch has ended. The caller then rebuilds index and
             // watch.
-            guard kept.connection == connection, let events = try? changes(of: kept.watch) else { return (nil, kept) }
-            for event in events { kept.index.learn(event.child, exists: event.exists) }
-            guard kept.index.covers(parent) else { return (nil, kept) }
-            state.isLong = kept.index.count > RecipeLimits.longListing.value / 2
-            if state.isLong { state.kept = kept }
-            return (kept.index.head(upTo: limit), kept)
+            guard cached.connection == connection, let events = try? changes(of: cached.watch) else {
+                return (nil, cached)
+            }
+            for event in events { cached.index.learn(event.child, exists: event.exists) }
+            guard cached.index.covers(parent) else { return (nil, cached) }
+            state.isLong = cached.index.count > RecipeLimits.longListing.value / 2
+            if state.isLong { state.cached = cached }
+            return (cached.index.head(upTo: limit), cached)
         }
         return head
     }

@@ -17,7 +17,7 @@ package struct QueueMark: Hashable, Sendable {
 
     /// Returns the operation that stores the attempt's id in the mark.
     ///
-    /// - Parameter padding: the number of zero bytes to append to the id; see ``QueueRoom``.
+    /// - Parameter padding: the number of zero bytes to append to the id; see ``QueuePadding``.
     package func write(_ attempt: AttemptID, padding: Int = 0, acl: [ACL]) -> WriteOperation {
         let data = Array(attempt.text.utf8) + [UInt8](repeating: 0, count: padding)
         return exists

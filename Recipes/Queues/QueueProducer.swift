@@ -34,15 +34,15 @@ final class QueueProducer: Sendable {
     /// ``finish(_:sequence:)``.
     ///
     /// - Parameters:
-    ///   - insists: whether to wait for this client's other puts when the result depends on them, instead of returning
-    ///     `false`.
+    ///   - waitsForPuts: whether to wait for this client's other puts when the result depends on them, instead of
+    ///     returning `false`.
     ///   - look: reads the `Stat` of the queue's node and the number of its children that are not items.
     /// - Throws: `sequenceExhausted`, `cancelled`, or the error from reading the `Stat`.
     func admit(
-        _ count: Int, limit: Int?, at path: String, insists: Bool,
+        _ count: Int, limit: Int?, at path: String, waitsForPuts: Bool,
         look: () async throws(ZooKeeperError) -> (queue: Stat?, pins: Int)
     ) async throws(ZooKeeperError) -> Bool {
-        while !state.withLock({ $0.admission.admitUnseen(count, limit: limit) }) {
+        while !state.withLock({ $0.admission.admitFromCache(count, limit: limit) }) {
             let counted = state.withLock { $0.admission.finished }
             let (queue, pins) = try await look()
             switch state.withLock({
@@ -52,7 +52,7 @@ final class QueueProducer: Sendable {
             case .full: return false
             case .exhausted: throw ZooKeeperError(.sequenceExhausted, path: path)
             case .uncertain(let finished):
-                guard insists else { return false }
+                guard waitsForPuts else { return false }
                 // The wait throws only when the task is cancelled.
                 guard (try? await signal(whenFinished: finished).wait()) != nil else {
                     throw ZooKeeperError(.cancelled, path: path)

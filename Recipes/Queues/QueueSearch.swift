@@ -38,7 +38,7 @@ package struct QueueSearch: Sendable {
     package mutating func list(_ children: [String]) { list(QueueHead(children, ordering: ordering)) }
 
     mutating func list(_ head: QueueHead) {
-        (hasListed, hasListedAll) = (true, !head.isCut)
+        (hasListed, hasListedAll) = (true, !head.isTruncated)
         names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
     }
 
@@ -80,7 +80,7 @@ package struct QueueSearch: Sendable {
     }
 
     /// Drops the items that consumers have claimed.
-    package mutating func leaveOut(_ claimed: Set<NodeName>) {
+    package mutating func exclude(_ claimed: Set<NodeName>) {
         names.removeAll { claimed.contains($0.text) }
         found.removeAll { claimed.contains($0.name.text) }
     }

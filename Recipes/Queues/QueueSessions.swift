@@ -45,8 +45,8 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     func put(_ items: [Item], at place: ItemPlace, timeout: Duration?) async throws {
         let prefix = try core.prefix(for: place)
         var rest = try payloads(of: items)
-        try await run(timeout: timeout) { core, patience throws(ZooKeeperError) in
-            try await core.put(&rest, prefix: prefix, patience) ? () : nil
+        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
+            try await core.put(&rest, prefix: prefix, waitPolicy) ? () : nil
         }
     }
 
@@ -59,8 +59,8 @@ final class QueueSessions<Item: QueueItem>: Sendable {
 
     /// Takes up to `count` items, waiting until there is at least one.
     func take(upTo count: Int, timeout: Duration?) async throws(ZooKeeperError) -> [Item] {
-        try await run(timeout: timeout) { core, patience throws(ZooKeeperError) in
-            try await core.take(upTo: count, patience)
+        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
+            try await core.take(upTo: count, waitPolicy)
         }
     }
 
@@ -71,7 +71,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
 
     /// Claims the first free item. Retrying on the next session is safe, because a claim disappears with its session.
     func claimFirst(timeout: Duration?) async throws(ZooKeeperError) -> QueueDelivery<Item> {
-        try await run(timeout: timeout) { core, patience throws(ZooKeeperError) in try await core.claim(patience) }
+        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in try await core.claim(waitPolicy) }
     }
 
     /// Hands items to the body, one at a time.
@@ -119,14 +119,14 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     ///   - timeout: how long to wait. Zero makes one non-blocking attempt.
     ///   - call: returns `nil` if a non-blocking attempt found no item or no room.
     private func run<R>(
-        timeout: Duration?, _ call: (QueueCore<Item>, QueuePatience) async throws(ZooKeeperError) -> R?
+        timeout: Duration?, _ call: (QueueCore<Item>, QueueWaitPolicy) async throws(ZooKeeperError) -> R?
     ) async throws(ZooKeeperError) -> R {
         let isTry = timeout.map { $0 <= .zero } ?? false
-        let patience: QueuePatience = isTry ? .once : .until(Deadline(after: timeout, on: sessions.runtime))
+        let waitPolicy: QueueWaitPolicy = isTry ? .once : .until(Deadline(after: timeout, on: sessions.runtime))
         while true {
             let core = core
             do throws(ZooKeeperError) {
-                guard let result = try await call(core, patience) else {
+                guard let result = try await call(core, waitPolicy) else {
                     throw ZooKeeperError(.deadlineExceeded, path: settings.path)
                 }
                 return result

@@ -23,7 +23,7 @@ package struct QueueWindow: Sendable {
     /// The items that `draw` has returned and whose take or claim has no outcome yet.
     private var inFlight: Set<NodeName> = []
     /// The items that this client cannot get. They stay in `inFlight`, so that they are not read again.
-    package private(set) var passedOver: Set<NodeName> = []
+    package private(set) var skipped: Set<NodeName> = []
     /// The items that were missing or unreadable in the last search that found nothing.
     private var unusable: Set<NodeName> = []
     private var chunk = 4
@@ -85,10 +85,10 @@ package struct QueueWindow: Sendable {
     }
 
     /// The items that this client has skipped or could not read. Their presence does not end a wait for an item.
-    package var ignored: Set<NodeName> { passedOver.union(unusable) }
+    package var ignored: Set<NodeName> { skipped.union(unusable) }
 
     /// Records that this client got the item, or disposed of it as undeliverable.
-    package mutating func settleWon(_ candidate: QueueCandidate) {
+    package mutating func recordWin(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins += 1
         guard wins.isMultiple(of: 8) else { return }
@@ -98,7 +98,7 @@ package struct QueueWindow: Sendable {
 
     /// Records that another client got the item first. The other cached items are dropped, because they are probably
     /// stale too.
-    package mutating func settleLost(_ candidate: QueueCandidate) {
+    package mutating func recordLoss(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins = 0
         spread = min(Self.spreadLimit, spread * 2)
@@ -107,10 +107,10 @@ package struct QueueWindow: Sendable {
     }
 
     /// Skips an item that this client can never get, now and in later searches.
-    package mutating func passOver(_ candidate: QueueCandidate) {
+    package mutating func skip(_ candidate: QueueCandidate) {
         candidates.removeAll { $0.name == candidate.name }
         inFlight.insert(NodeName(candidate.name.text))
-        passedOver.insert(NodeName(candidate.name.text))
+        skipped.insert(NodeName(candidate.name.text))
     }
 
     /// Releases drawn items that were not taken. They may no longer be first, so the cache is cleared and the queue is
@@ -122,7 +122,7 @@ package struct QueueWindow: Sendable {
 
     /// Forgets all cached names, because the queue's node may have been recreated and the names reused for other items.
     package mutating func reset() {
-        inFlight.subtract(passedOver)
-        (names, candidates, passedOver, unusable) = ([], [], [], [])
+        inFlight.subtract(skipped)
+        (names, candidates, skipped, unusable) = ([], [], [], [])
     }
 }

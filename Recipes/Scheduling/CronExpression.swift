@@ -14,10 +14,10 @@ struct CronExpression: Hashable, Sendable {
     /// How many days to search for a match. The rarest date, 29 February on a given weekday, recurs within 40 years.
     private static let horizonDays: Int64 = 41 * 366
 
-    init(_ text: String) throws(TimetableProblem) {
+    init(_ text: String) throws(TimetableError) {
         let words = try Self.spelledOut(text.lowercased()).split(separator: " ")
         guard words.count == 5 || words.count == 6 else {
-            throw TimetableProblem(
+            throw TimetableError(
                 "it has \(words.count)\(words.count < 5 ? " of" : " fields, not") the 5 fields minute, hour, day, month and weekday "
                     + "(6 with seconds in front)")
         }
@@ -31,12 +31,12 @@ struct CronExpression: Hashable, Sendable {
         // With six fields, restricting both day and weekday is ambiguous: Spring requires both to match, cron either
         // one, and Quartz rejects the expression.
         guard words.count == 5 || days.isWildcard || weekdays.isWildcard else {
-            throw TimetableProblem("with seconds, either the day or the weekday must be * or ?")
+            throw TimetableError("with seconds, either the day or the weekday must be * or ?")
         }
-        guard first(from: 0) != nil else { throw TimetableProblem("no date matches it") }
+        guard first(from: 0) != nil else { throw TimetableError("no date matches it") }
     }
 
-    private static func spelledOut(_ text: String) throws(TimetableProblem) -> String {
+    private static func spelledOut(_ text: String) throws(TimetableError) -> String {
         switch text {
         case "@yearly", "@annually": "0 0 1 1 *"
         case "@monthly": "0 0 1 * *"
@@ -44,7 +44,7 @@ struct CronExpression: Hashable, Sendable {
         case "@daily", "@midnight": "0 0 * * *"
         case "@hourly": "0 * * * *"
         case _ where text.hasPrefix("@"):
-            throw TimetableProblem("the short forms are @yearly, @monthly, @weekly, @daily, @hourly and @every TIME")
+            throw TimetableError("the short forms are @yearly, @monthly, @weekly, @daily, @hourly and @every TIME")
         default: text
         }
     }
@@ -90,7 +90,7 @@ struct CronExpression: Hashable, Sendable {
 }
 
 /// The error for an invalid expression or time zone.
-struct TimetableProblem: Error {
+struct TimetableError: Error {
     let reason: String
 
     init(_ reason: String) { self.reason = reason }

@@ -41,7 +41,7 @@ struct CronField: Hashable, Sendable {
     let isWildcard: Bool
 
     /// Parses a field. The text must be in lower case.
-    init(_ text: Substring, _ kind: Kind) throws(TimetableProblem) {
+    init(_ text: Substring, _ kind: Kind) throws(TimetableError) {
         let text = text == "?" && (kind == .day || kind == .weekday) ? "*" : text
         isWildcard = text.hasPrefix("*")
         for item in text.split(separator: ",", omittingEmptySubsequences: false) {
@@ -53,20 +53,20 @@ struct CronField: Hashable, Sendable {
 
     func first(from number: Int) -> Int? { bits >> number == 0 ? nil : number + (bits >> number).trailingZeroBitCount }
 
-    private static func numbers(_ item: Substring, _ kind: Kind) throws(TimetableProblem) -> [Int] {
+    private static func numbers(_ item: Substring, _ kind: Kind) throws(TimetableError) -> [Int] {
         if kind == .day, item == "l" { return [lastDay] }
         if kind == .weekday, item.count > 1, item.hasSuffix("l") {
             return [weekday(try number(item.dropLast(), kind), week: lastWeek)]
         }
         if kind == .weekday, case (let day, let week?) = divide(item, at: "#") {
             guard let week = Int(week), (1...5).contains(week) else {
-                throw TimetableProblem("the number after # must be from 1 to 5")
+                throw TimetableError("the number after # must be from 1 to 5")
             }
             return [weekday(try number(day, kind), week: week)]
         }
         let (span, stepText) = divide(item, at: "/")
         guard let step = Int(stepText ?? "1"), (1...kind.period).contains(step) else {
-            throw TimetableProblem("the step of the \(kind.rawValue) must be from 1 to \(kind.period)")
+            throw TimetableError("the step of the \(kind.rawValue) must be from 1 to \(kind.period)")
         }
         var (first, last) = (kind.range.lowerBound, kind.range.upperBound)
         if span != "*" {
@@ -81,14 +81,14 @@ struct CronField: Hashable, Sendable {
         }
     }
 
-    private static func number(_ text: Substring, _ kind: Kind) throws(TimetableProblem) -> Int {
+    private static func number(_ text: Substring, _ kind: Kind) throws(TimetableError) -> Int {
         let (range, names) = (kind.range, kind.names)
         if let index = names.firstIndex(where: { text.count >= 3 && $0.hasPrefix(text) }) {
             return range.lowerBound + index
         }
         if let number = Int(text), range.contains(number) { return number }
         let byName = names.first.map { " or a name such as \($0.prefix(3))" } ?? ""
-        throw TimetableProblem(
+        throw TimetableError(
             "the \(kind.rawValue) must be from \(range.lowerBound) to \(range.upperBound)\(byName), not \"\(text)\"")
     }
 

@@ -123,7 +123,7 @@ public struct Schedule: Sendable {
     /// timetable.
     @Sendable private func standBy() async {
         // Errors can be ignored here, because the process meets and throws them when it becomes the active scheduler.
-        guard let status = try? await desk.statusUnderAnother() else { return }
+        guard let status = try? await admin.statusAsStandby() else { return }
         if status.timetable != rules.timetable.description {
             let reason = "the scheduler on duty keeps \(status.timetable); this one has \(rules.timetable)"
             schedulers.sessions.session.tell(RecipeEvent(.differs, of: Scheduler.recipe, at: path, reason: reason))
@@ -134,14 +134,14 @@ public struct Schedule: Sendable {
     // MARK: - Operating
 
     /// Returns the next due time, the latest runs and the schedulers; `nil` if no scheduler has run at this path yet.
-    public func status() async throws(ZooKeeperError) -> Status? { try await desk.status() }
+    public func status() async throws(ZooKeeperError) -> Status? { try await admin.status() }
 
     /// Returns the status of the schedule at a path, for callers that are not schedulers.
     ///
     /// - Throws: `dataInconsistency` if the path is used for something else, or the error of a failed request.
     /// - Cost: 4 reads.
     public static func status(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) -> Status? {
-        try await ScheduleDesk(sessions: client, path: path).status()
+        try await ScheduleAdmin(sessions: client, path: path).status()
     }
 
     /// Requests an extra run, even during a pause. It starts after the current run, and does not affect the due times.
@@ -150,32 +150,32 @@ public struct Schedule: Sendable {
     ///
     /// - Throws: `noNode` if no scheduler that supports such requests has run at this path. After `connectionLoss` the
     ///   outcome is unknown.
-    public func runNow() async throws(ZooKeeperError) { try await desk.requestRun() }
+    public func runNow() async throws(ZooKeeperError) { try await admin.requestRun() }
 
     /// Requests an extra run of the schedule at a path, for callers that are not schedulers; see ``runNow()``.
     public static func runNow(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
-        try await ScheduleDesk(sessions: client, path: path).requestRun()
+        try await ScheduleAdmin(sessions: client, path: path).requestRun()
     }
 
     /// Pauses the schedule in all processes until ``resume()``. Due times during the pause are recorded as skipped, and
     /// a running job continues.
     ///
     /// - Throws: the same errors as ``runNow()``.
-    public func pause() async throws(ZooKeeperError) { try await desk.pause() }
+    public func pause() async throws(ZooKeeperError) { try await admin.pause() }
 
     /// Pauses the schedule at a path, for callers that are not schedulers; see ``pause()``.
     public static func pause(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
-        try await ScheduleDesk(sessions: client, path: path).pause()
+        try await ScheduleAdmin(sessions: client, path: path).pause()
     }
 
     /// Ends a pause, if there is one.
     ///
     /// - Throws: the same errors as ``runNow()``.
-    public func resume() async throws(ZooKeeperError) { try await desk.resume() }
+    public func resume() async throws(ZooKeeperError) { try await admin.resume() }
 
     /// Resumes the schedule at a path, for callers that are not schedulers; see ``resume()``.
     public static func resume(_ client: any SessionSource, at path: String) async throws(ZooKeeperError) {
-        try await ScheduleDesk(sessions: client, path: path).resume()
+        try await ScheduleAdmin(sessions: client, path: path).resume()
     }
 
     /// Returns the paths of the schedules at and below a path, sorted bytewise. Skips nodes that this client may not
@@ -183,10 +183,10 @@ public struct Schedule: Sendable {
     ///
     /// - Cost: a request for each hundred nodes below the path.
     public static func list(_ client: any SessionSource, below path: String) async throws(ZooKeeperError) -> [String] {
-        try await ScheduleDesk(sessions: client, path: path).search()
+        try await ScheduleAdmin(sessions: client, path: path).search()
     }
 
-    private var desk: ScheduleDesk { ScheduleDesk(sessions: schedulers.sessions, path: path) }
+    private var admin: ScheduleAdmin { ScheduleAdmin(sessions: schedulers.sessions, path: path) }
 
     package static func controlPath(_ path: String) -> String { ScheduleChild.control.path(below: path) }
     package static func statePath(_ path: String) -> String { ScheduleChild.state.path(below: path) }

@@ -47,7 +47,7 @@ package struct ScheduleState: Equatable, NodeRecord {
     private static let wakingTime: Int64 = 1_000
     /// The maximum number of ranges of due times that one step skips, so that every record is written before it drops
     /// out of the bounded history.
-    private static let stretchesAtOnce = 3
+    private static let skippedRangeLimit = 3
 
     /// The description of the timetable from which ``next`` was computed.
     package private(set) var timetable = ""
@@ -114,7 +114,7 @@ package struct ScheduleState: Equatable, NodeRecord {
             _ = add(asked...asked, attempt: 0, reason: .late, request: control.requests, rules)
         }
         let limit = max(rules.lateLimit, hasWaited ? Self.wakingTime : 0)
-        for _ in 0..<Self.stretchesAtOnce {
+        for _ in 0..<Self.skippedRangeLimit {
             guard let oldest = next, oldest <= now else { break }
             if let pauseEnd = control.endOfPause(around: oldest) {
                 skip(through: min(now, pauseEnd), .paused, rules)

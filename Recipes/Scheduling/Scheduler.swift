@@ -16,7 +16,7 @@ struct Scheduler: Sendable {
     }
 
     /// The content and version of the control node, in which operators request pauses and manual runs.
-    private struct Orders {
+    private struct ControlNode {
         let control: ScheduleControl
         let version: Int32
     }
@@ -52,24 +52,25 @@ struct Scheduler: Sendable {
         var state = try ScheduleState(node, at: path)
         let rules = rules(for: state)
         state.takeOver()
-        var orders = try await readOrders(attempt)
+        var controlNode = try await readControl(attempt)
         var written = try await write(state, over: node.stat)
         var (hasWaited, failures) = (false, 0)
         // Whether the schedule was paused when the observer was last called; `nil` before the first call.
-        var told: Bool?
+        var reportedPause: Bool?
         while closing.value == nil {
             var new = state
-            let claimed = new.advance(to: written.stat.mtime, rules, orders.control, hasWaited: hasWaited)
+            let claimed = new.advance(to: written.stat.mtime, rules, controlNode.control, hasWaited: hasWaited)
             let hasMoved = new != state
-            let rest = orders.control.settled(by: new)
-            var isStale = rest != orders.control
+            let rest = controlNode.control.settled(by: new)
+            var isStale = rest != controlNode.control
             if hasMoved || isStale {
-                guard let decided = try await write(new, over: written.stat, heeding: orders, leaving: rest) else {
-                    orders = try await readOrders(attempt)
+                guard let decided = try await write(new, over: written.stat, checking: controlNode, leaving: rest)
+                else {
+                    controlNode = try await readControl(attempt)
                     written = try await write(state, over: written.stat)
                     continue
                 }
-                tellSkipped(new.runs.filter { !state.runs.contains($0) })
+                reportSkipped(new.runs.filter { !state.runs.contains($0) })
                 (state, written) = (new, decided)
             }
             if let claimed {
@@ -87,13 +88,13 @@ struct Scheduler: Sendable {
                 // waiting for a pause to end.
                 if time <= 0, hasMoved { continue }
                 let status = Schedule.Status(state, rest, schedulers: [], at: written.stat.mtime)
-                if told != (rest.pausedSince != nil) { schedule.observer?(status) }
-                told = rest.pausedSince != nil
+                if reportedPause != (rest.pausedSince != nil) { schedule.observer?(status) }
+                reportedPause = rest.pausedSince != nil
                 let pause = time > 0 ? min(.milliseconds(time), RecipeLimits.clockReading) : RecipeLimits.clockReading
-                guard let isCalled = try await sleep(until: written.moment.advanced(by: pause), attempt) else { return }
-                (hasWaited, isStale) = (true, isCalled)
+                guard let wasWoken = try await sleep(until: written.moment.advanced(by: pause), attempt) else { return }
+                (hasWaited, isStale) = (true, wasWoken)
             }
-            if isStale { orders = try await readOrders(attempt) }
+            if isStale { controlNode = try await readControl(attempt) }
             written = try await write(state, over: written.stat)
         }
     }
@@ -109,7 +110,7 @@ struct Scheduler: Sendable {
     }
 
     /// Reads the control node, creating it if necessary, and sets a watch that wakes ``sleep(until:_:)``.
-    private func readOrders(_ attempt: Attempt) async throws(ZooKeeperError) -> Orders {
+    private func readControl(_ attempt: Attempt) async throws(ZooKeeperError) -> ControlNode {
         let node = try await attempt.repeating { () throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 return try await attempt.watchData(at: controlPath)
@@ -119,7 +120,7 @@ struct Scheduler: Sendable {
                 return try await attempt.watchData(at: controlPath)
             }
         }
-        return Orders(control: try ScheduleControl(node, at: controlPath), version: node.stat.version)
+        return ControlNode(control: try ScheduleControl(node, at: controlPath), version: node.stat.version)
     }
 
     /// Sleeps until `end` or until a watch fires. Returns whether the control node may have changed; `nil` at a
@@ -178,7 +179,7 @@ struct Scheduler: Sendable {
     }
 
     /// Reports skipped due times to the instruments, except those skipped during a pause, which are expected.
-    private func tellSkipped(_ records: [Schedule.Record]) {
+    private func reportSkipped(_ records: [Schedule.Record]) {
         for record in records where record.outcome != .running && !record.isSkipped(because: .paused) {
             tell(.skipped, record.reason)
         }
@@ -191,11 +192,12 @@ struct Scheduler: Sendable {
     /// Atomically writes the new state and the operators' remaining requests. Returns `nil` if an operator has changed
     /// the control node since it was read.
     private func write(
-        _ state: ScheduleState, over stat: Stat, heeding orders: Orders, leaving rest: ScheduleControl
+        _ state: ScheduleState, over stat: Stat, checking controlNode: ControlNode, leaving rest: ScheduleControl
     ) async throws(ZooKeeperError) -> Written? {
         let operation: WriteOperation =
-            rest == orders.control
-            ? .check(controlPath, version: orders.version) : .setData(controlPath, rest.bytes, version: orders.version)
+            rest == controlNode.control
+            ? .check(controlPath, version: controlNode.version)
+            : .setData(controlPath, rest.bytes, version: controlNode.version)
         do {
             return try await write(state, over: stat, with: [operation])
         } catch {

@@ -38,10 +38,10 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
     /// Parses an expression. `zone` is `nil` if the caller gave no separate time zone.
     package init(_ expression: String, zone: String?) throws(ZooKeeperError) {
         let interval: Duration
-        do throws(TimetableProblem) {
+        do throws(TimetableError) {
             let text = try TimetableText(expression)
             if let own = text.zone, let zone, own != zone {
-                throw TimetableProblem("it names another time zone than \(zone)")
+                throw TimetableError("it names another time zone than \(zone)")
             }
             guard let every = try text.interval() else {
                 let name = text.zone ?? zone ?? "UTC"
@@ -49,7 +49,7 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
                     .cron(try CronExpression(text.expression), try Zone.named(name)), text.expression + " " + name)
                 return
             }
-            guard text.zone ?? zone == nil else { throw TimetableProblem("an interval has no time zone") }
+            guard text.zone ?? zone == nil else { throw TimetableError("an interval has no time zone") }
             interval = every
         } catch {
             let text = expression.split(whereSeparator: \.isWhitespace).joined(separator: " ")

@@ -8,24 +8,24 @@ struct TimetableText {
     let expression: String
     let zone: String?
 
-    init(_ text: String) throws(TimetableProblem) {
+    init(_ text: String) throws(TimetableError) {
         var words = text.split(whereSeparator: \.isWhitespace)
         var zones: [String] = []
         if let first = words.first, let mark = ["CRON_TZ=", "TZ="].first(where: first.uppercased().hasPrefix) {
             zones.append(words.removeFirst().dropFirst(mark.count).filter { $0 != "\"" && $0 != "'" })
         }
         if Self.endsWithZone(words) { zones.append(String(words.removeLast())) }
-        guard Set(zones).count <= 1 else { throw TimetableProblem("it names two time zones") }
+        guard Set(zones).count <= 1 else { throw TimetableError("it names two time zones") }
         expression = words.joined(separator: " ")
         zone = zones.first
     }
 
     /// Returns the interval of an expression such as `@every 90s`; `nil` for any other kind of expression.
-    func interval() throws(TimetableProblem) -> Duration? {
+    func interval() throws(TimetableError) -> Duration? {
         let words = expression.lowercased().split(separator: " ")
         guard words.first == "@every" else { return nil }
         guard words.count == 2, let interval = WrittenDuration.parse(String(words[1])) else {
-            throw TimetableProblem("an interval looks like '@every 90s' or '@every 1h30m'")
+            throw TimetableError("an interval looks like '@every 90s' or '@every 1h30m'")
         }
         return interval
     }

@@ -6,14 +6,14 @@ extension Zone {
     private static let fileLimitBytes = 1 << 18
 
     /// Loads a zone from the system's database, or parses a daylight saving rule in the syntax of the `TZ` variable.
-    static func named(_ name: String) throws(TimetableProblem) -> Zone {
+    static func named(_ name: String) throws(TimetableError) -> Zone {
         if ["UTC", "ETC/UTC"].contains(name.uppercased()) { return .utc }
         // Accept a rule only if it has transition dates. POSIX reads a plain "UTC+2" as two hours behind UTC, the
         // opposite of what users intend.
         if name.contains(","), let rule = ZoneRule(name) { return Zone(rule) }
         let isName = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/_+-".contains($0)) }
         guard isName, name.first?.isLetter == true else {
-            throw TimetableProblem("\"\(name)\" is not the name of a time zone, such as Europe/Berlin")
+            throw TimetableError("\"\(name)\" is not the name of a time zone, such as Europe/Berlin")
         }
         let folder = ProcessEnvironment.all["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
         let path = folder + "/" + name
@@ -27,9 +27,9 @@ extension Zone {
             defer { disk.close(file) }
             _ = try disk.read(file, at: 0, count: fileLimitBytes, into: &bytes)
         } catch {
-            throw TimetableProblem("the time zone \"\(name)\" is not known (\(error.path): \(error.message))")
+            throw TimetableError("the time zone \"\(name)\" is not known (\(error.path): \(error.message))")
         }
-        guard let zone = Zone(file: bytes) else { throw TimetableProblem("\(path) cannot be read as a time zone") }
+        guard let zone = Zone(file: bytes) else { throw TimetableError("\(path) cannot be read as a time zone") }
         return zone
     }
 }

@@ -20,11 +20,11 @@ package struct Zone: Hashable, Sendable {
     }
 
     /// A stand-in for infinity: later than any supported time, but small enough that arithmetic cannot overflow.
-    private static let eternity: Int64 = 1 << 60
+    private static let distantFuture: Int64 = 1 << 60
     private static let largestOffset: Int64 = 26 * 3_600
 
     /// The changes of offset, in chronological order. The first entry precedes every supported time.
-    private var changes = [Change(time: -eternity, offset: 0)]
+    private var changes = [Change(time: -distantFuture, offset: 0)]
     /// The recurring rule that applies after the last entry of `changes`.
     private var rule: ZoneRule?
 
@@ -59,9 +59,9 @@ package struct Zone: Hashable, Sendable {
         try reader.skip(counts.otherBytes)
         guard let first = offsets.first, offsets.allSatisfy({ abs($0) <= Self.largestOffset }),
             kinds.allSatisfy({ $0 < offsets.count }),
-            zip([-Self.eternity] + times, times + [Self.eternity]).allSatisfy({ $0 < $1 })
+            zip([-Self.distantFuture] + times, times + [Self.distantFuture]).allSatisfy({ $0 < $1 })
         else { return false }
-        changes = [Change(time: -Self.eternity, offset: first)]
+        changes = [Change(time: -Self.distantFuture, offset: first)]
         changes += zip(times, kinds).map { Change(time: $0, offset: offsets[$1]) }
         let footer = reader.bytes[reader.offset...]
         guard footer.count >= 2, footer.first == UInt8(ascii: "\n"), footer.last == footer.first else { return false }
@@ -76,7 +76,7 @@ package struct Zone: Hashable, Sendable {
             known = [changes.count == 1 ? Change(time: last.time, offset: rule.standard) : last] + ruled
         }
         let index = known.lastIndex { $0.time <= time } ?? 0
-        let end = index + 1 < known.count ? known[index + 1].time : Self.eternity
+        let end = index + 1 < known.count ? known[index + 1].time : Self.distantFuture
         return Period(times: known[index].time..<end, offset: known[index].offset)
     }
 

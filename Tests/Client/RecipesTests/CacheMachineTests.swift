@@ -8,7 +8,7 @@ import Testing
 @Suite("Caches, the machine")
 struct CacheMachineTests {
     typealias Machine = CacheMachine
-    typealias Look = CacheMachine.Look
+    typealias Read = CacheMachine.Read
 
     static func data(_ text: String, zxid: Int64, czxid: Int64 = 1) -> NodeData {
         var stat = Stat.fresh
@@ -28,8 +28,8 @@ struct CacheMachineTests {
         Machine(root: "/r", scope: scope, limits: limits, isOneShot: isOneShot)
     }
 
-    static func look(_ path: String, _ listsChildren: Bool = false) -> Look {
-        Look(path: path, listsChildren: listsChildren)
+    static func look(_ path: String, _ listsChildren: Bool = false) -> Read {
+        Read(path: path, listsChildren: listsChildren)
     }
 
     /// A subtree machine that has read `/r` with children `a` and `b`.
@@ -182,7 +182,7 @@ struct CacheMachineTests {
         let names = (10..<51).map { "n\($0)" }
         let first = machine.handle(.read([.found(Self.data("", zxid: 1), children: names)]))
         #expect(first == [.read(names.prefix(Machine.batchLimit).map { Self.look("/r/" + $0) })])
-        let findings = (0..<41).map { Machine.Finding.found(Self.data("", zxid: Int64($0) + 2), children: nil) }
+        let findings = (0..<41).map { Machine.ReadResult.found(Self.data("", zxid: Int64($0) + 2), children: nil) }
         let second = machine.handle(.read(Array(findings.prefix(Machine.batchLimit))))
         #expect(second.last == .read(names.suffix(9).map { Self.look("/r/" + $0) }))
         #expect(machine.handle(.read(Array(findings.suffix(9)))).last == .overflowed)

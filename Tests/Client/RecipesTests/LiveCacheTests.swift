@@ -193,7 +193,7 @@ struct LiveCacheTests {
             try await writer.ensurePath(live.path)
             refuser.refuse(at: 1)
             let core = CacheCore(path: live.path, of: writer)
-            let task = CacheDriver.start(client, core, .subtree, CacheLimits(), noticing: .oneShot)
+            let task = CacheDriver.start(client, core, .subtree, CacheLimits(), watchMode: .oneShot)
             defer { task.cancel() }
             try await until { refuser.refusals > 0 }
             #expect(refuser.stop().kind == "list \(live.path)")
@@ -209,7 +209,7 @@ struct LiveCacheTests {
             let writer = try await live.connect()
             let core = CacheCore(path: live.path, of: writer)
             let task = CacheDriver.start(
-                try await live.connect(), core, .subtree, CacheLimits(), noticing: .oneShot)
+                try await live.connect(), core, .subtree, CacheLimits(), watchMode: .oneShot)
             defer { task.cancel() }
             try await core.waitUntilFilled(timeout: .seconds(60))
             var changes = CacheChanges(core: core).makeAsyncIterator()

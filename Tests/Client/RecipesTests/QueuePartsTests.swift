@@ -130,7 +130,7 @@ struct QueuePartsTests {
                 window.learn(search)
                 let drawn = window.draw(upTo: .max)
                 #expect(!drawn.isEmpty && drawn.map(\.name) == Array(names.prefix(drawn.count)))
-                for candidate in drawn { window.settleWon(candidate) }
+                for candidate in drawn { window.recordWin(candidate) }
                 names.removeFirst(drawn.count)
             }
             listings.append(count)
@@ -156,7 +156,7 @@ struct QueuePartsTests {
         let names = search.next(now: 0)
         let node = NodeData(data: [1], stat: .fresh)
         search.learn([node, nil, node], at: names)
-        search.leaveOut(["qn-0000000000", "qn-0000000003"])
+        search.exclude(["qn-0000000000", "qn-0000000003"])
         #expect(search.found.map(\.name.sequence) == [2] && search.unusable == ["qn-0000000001"])
         #expect(search.names.isEmpty)
     }
@@ -169,11 +169,11 @@ struct QueuePartsTests {
         // How large the items are is not known yet: no more are read than are wanted.
         #expect(window.search(using: &random).size == 1 && window.search(for: 5, using: &random).size == 5)
         window.learn(try Self.search(reading: 1, of: 9))
-        for _ in 0..<20 { window.settleLost(item) }
+        for _ in 0..<20 { window.recordLoss(item) }
         #expect(window.spread == QueueWindow.spreadLimit)
         #expect(window.search(using: &random).size == 2)
         #expect((0..<100).contains { _ in window.search(using: &random).offset > 2 })
-        for _ in 0..<200 { window.settleWon(item) }
+        for _ in 0..<200 { window.recordWin(item) }
         #expect(window.spread == 1)
         #expect(window.search(using: &random).size == QueueWindow.chunkLimit)
         // Large items are not read ahead by the dozen.

@@ -23,11 +23,11 @@ struct ValuePartsTests {
 
     @Test("Whoever is overtaken tries again at once, then after waits that grow to a limit")
     func pauses() throws {
-        #expect(CounterNode.pause(afterOvertaken: 1, random: 7) == nil)
+        #expect(CounterNode.pause(afterConflicts: 1, random: 7) == nil)
         for (count, longest) in [(2, 500), (3, 1_000), (8, 32_000), (9, 50_000), (1_000, 50_000)] {
             let last = UInt64(longest - 1)
-            #expect(CounterNode.pause(afterOvertaken: count, random: last) == .microseconds(longest))
-            #expect(CounterNode.pause(afterOvertaken: count, random: last + 1) == .microseconds(1))
+            #expect(CounterNode.pause(afterConflicts: count, random: last) == .microseconds(longest))
+            #expect(CounterNode.pause(afterConflicts: count, random: last + 1) == .microseconds(1))
         }
     }
 

@@ -125,6 +125,6 @@ struct LongQueueTests {
         index.learn(middle, exists: false)
         #expect(names(index) == [low, high])
         #expect(index.covers(parent))
-        #expect(index.head(upTo: 1).isCut)
+        #expect(index.head(upTo: 1).isTruncated)
     }
 }

@@ -28,18 +28,18 @@ struct QueueAdmissionTests {
     @Test("Credit is a sixteenth of the room that is left, and only for the limit under which it was counted")
     func credit() {
         var admission = QueueAdmission()
-        var unseen = [admission.admitUnseen(1, limit: nil)]
+        var unseen = [admission.admitFromCache(1, limit: nil)]
         #expect(admission.admit(1, limit: 33, queue: nil, counted: 0) == .admitted)
-        for limit in [5, 33, 33, 33, nil] { unseen.append(admission.admitUnseen(1, limit: limit)) }
+        for limit in [5, 33, 33, 33, nil] { unseen.append(admission.admitFromCache(1, limit: limit)) }
         #expect(unseen == [false, false, true, true, false, true])
     }
 
     @Test("The counter is read from a stat, up to where it stands still")
     func numbers() {
         let last = QueueItemName.lastSequence
-        let found = [0, last, last + 1, .max].map { QueueAdmission.hasNumbers(queue(of: 0, made: $0)) }
+        let found = [0, last, last + 1, .max].map { QueueAdmission.hasSequenceNumbers(queue(of: 0, made: $0)) }
         #expect(found == [true, true, false, false])
-        #expect(!QueueAdmission.hasNumbers(queue(of: 7, made: last + 1)))
+        #expect(!QueueAdmission.hasSequenceNumbers(queue(of: 7, made: last + 1)))
     }
 
     @Test(

@@ -3,7 +3,7 @@ import ConclaveCore
 import RecipeLayouts
 
 /// Inspects and controls a schedule on behalf of operators and standby schedulers.
-struct ScheduleDesk: Sendable {
+struct ScheduleAdmin: Sendable {
     let sessions: any SessionSource
     let path: String
 
@@ -30,7 +30,7 @@ struct ScheduleDesk: Sendable {
     }
 
     /// Waits until another scheduler is active and has written its timetable, and returns the status.
-    func statusUnderAnother() async throws(ZooKeeperError) -> Schedule.Status {
+    func statusAsStandby() async throws(ZooKeeperError) -> Schedule.Status {
         try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
             var isWatching = false
             while true {

@@ -7,7 +7,7 @@ import ConclaveCore
 /// than the put: they carry more and longer paths, the consumer's identity and a second ACL. The client does not know
 /// the servers' request size limit. So the put appends zeros to its ``QueueMark`` until it is as large as the largest
 /// later request.
-enum QueueRoom {
+enum QueuePadding {
     /// Items below this size get no padding, because no server has a request size limit low enough to affect them.
     static var largeItemBytes: Int { RecipeLimits.largeItem.value }
 

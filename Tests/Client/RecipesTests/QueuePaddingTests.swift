@@ -8,7 +8,7 @@ import Testing
 
 /// What may be put may be handed out: the request that puts an item, or a value, is the longest that it will ever need.
 @Suite("Room for what comes later")
-struct QueueRoomTests {
+struct QueuePaddingTests {
     private static let id = AttemptID(high: 1, low: 2)
 
     /// The length of the frame that a client with this chroot sends.
@@ -53,7 +53,7 @@ struct QueueRoomTests {
                 NodePath.text(of: prefix, below: path), data, mode: .persistentSequential, acl: acl)
             // The shortest form: the mark is there already.
             let note = QueueMark(path: nodes.marks + "/m", exists: true).write(
-                Self.id, padding: QueueRoom.padding(for: [create], rootBytes: root.utf8.count), acl: acl)
+                Self.id, padding: QueuePadding.padding(for: [create], rootBytes: root.utf8.count), acl: acl)
             let room = Self.length([note, create], below: root)
 
             for place in [nodes, QueueNodes(items: nodes.dead)] {
@@ -76,7 +76,7 @@ struct QueueRoomTests {
     @Test("Small items are put as they are")
     func smallItems() {
         let create = WriteOperation.create("/q/qn-", [UInt8](repeating: 1, count: RecipeLimits.largeItem.value - 1))
-        #expect(QueueRoom.padding(for: [create], rootBytes: 0) == 0)
+        #expect(QueuePadding.padding(for: [create], rootBytes: 0) == 0)
     }
 
     @Test("A value that was published with its history can be published again, whatever has to go from the history")

@@ -38,7 +38,7 @@ struct Participation: Sendable {
             // Removing a change that was aborted before the prepare phase deletes its node and its inbox entries
             // together.
             if try await isForgotten() { return .forgotten }
-            tell("its decision cannot be known: \(error)")
+            tell("its decision cannot be read: \(error)")
             return .setAside
         }
         guard try await carryOut(reading) else { return .forgotten }
@@ -83,7 +83,7 @@ struct Participation: Sendable {
                 if reading.record.phase == .preparing { preparing.fire(reading) }
             }
             guard reading.stat.czxid == entry.stat.czxid else {
-                throw ZooKeeperError(.noNode, path: ballot.path, message: "the node is that of another change")
+                throw ZooKeeperError(.noNode, path: ballot.path, message: "the node belongs to a different change")
             }
             return reading
         }

@@ -103,7 +103,9 @@ public struct CountBarrier: Sendable {
                         arrival = try await join(list, version, value, before, attempt)
                         joined = (version, list)
                     }
-                    guard let (round, members) = joined else { preconditionFailure("who has not joined lists") }
+                    guard let (round, members) = joined else {
+                        preconditionFailure("a member neither joined nor listed")
+                    }
                     if version == round, arrival != .opened {
                         let finding = arrival == .early ? nil : try await members.call(attempt)
                         switch finding {
@@ -148,7 +150,7 @@ public struct CountBarrier: Sendable {
         }
         if let count, count != value.count {
             throw ZooKeeperError(
-                .badArguments, path: path, message: "the barrier is for \(value.count), not for \(count)")
+                .badArguments, path: path, message: "the barrier's count is \(value.count), not \(count)")
         }
         return value
     }

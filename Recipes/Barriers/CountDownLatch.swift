@@ -128,10 +128,10 @@ public struct CountDownLatch: Sendable {
         guard let wanted = Int(String(decoding: latch.bytes, as: UTF8.self)), wanted >= 0 else {
             throw ZooKeeperError(
                 .dataInconsistency, path: path,
-                message: "the node is not that of a latch, but another recipe's or the parent of one")
+                message: "the node is not a latch; it belongs to another recipe or is the parent of one")
         }
         guard wanted == count else {
-            throw ZooKeeperError(.badArguments, path: path, message: "the latch is for \(wanted), not for \(count)")
+            throw ZooKeeperError(.badArguments, path: path, message: "the latch's count is \(wanted), not \(count)")
         }
         let rest = max(0, count - Int(latch.stat.numChildren))
         guard rest == 0, count > 0, latch.stat.version == 0 else { return rest }

@@ -111,7 +111,7 @@ public final class DoubleBarrierMember: Sendable {
         }
         guard known.withLock({ $0 == nil }), children?.names.contains(nodes.member) != true else { return children }
         guard attempt.client !== client else {
-            throw ZooKeeperError(.holdLost, path: nodes.own, message: "somebody has removed the member's node")
+            throw ZooKeeperError(.holdLost, path: nodes.own, message: "another client removed the member's node")
         }
         // This member's node expired with its session. If `ready` is gone too, the round is over and any members
         // present belong to the next round.

@@ -64,7 +64,7 @@ public struct Gate: Sendable {
     private var foreign: ZooKeeperError {
         ZooKeeperError(
             .dataInconsistency, path: path,
-            message: "the node is not that of a gate, but another recipe's or the parent of one")
+            message: "the node is not a gate; it belongs to another recipe or is the parent of one")
     }
 
     /// Opens the gate for all clients. Does nothing if it is open already.

@@ -92,7 +92,7 @@ final class RollCall {
         if let sign, children.names.contains(sign) { return .open }
         let members = children.names.filter { $0.hasPrefix(prefix) && $0 != LastingNode.pinName }
         guard members.contains(member), let first = members.min() else {
-            throw ZooKeeperError(.holdLost, path: own, message: "somebody has removed the member's node")
+            throw ZooKeeperError(.holdLost, path: own, message: "another client removed the member's node")
         }
         if breaks {
             let baseline = departures ?? DepartureCount(children)

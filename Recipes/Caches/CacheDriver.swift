@@ -143,7 +143,7 @@ struct CacheDriver: ~Copyable {
     }
 
     private var overflow: ZooKeeperError {
-        let message = "the cache may keep \(limits.nodes) nodes and \(limits.bytes) bytes, and there are more"
+        let message = "the cache exceeded its limit of \(limits.nodes) nodes or \(limits.bytes) bytes"
         return ZooKeeperError(.quotaExceeded, path: core.path, message: message)
     }
 

@@ -45,7 +45,7 @@ final class ConfigurationBackup: Sendable {
             let size = try disk.size(of: open)
             var bytes: [UInt8] = []
             guard size <= Self.sizeLimit else {
-                throw DiskError(.full, path: file, message: "larger than any value can be")
+                throw DiskError(.full, path: file, message: "the backup exceeds the size limit")
             }
             _ = try disk.read(open, at: 0, count: Int(size), into: &bytes)
             if let content = Self.decode(bytes) { return content }

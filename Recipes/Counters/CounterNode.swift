@@ -58,7 +58,8 @@ struct CounterNode: Hashable, Sendable {
                     let before = number
                     guard let after = try ticket.call.next(before) else { return .init(before: before, after: before) }
                     guard let encoded = form.encode(after) else {
-                        throw ZooKeeperError(.sequenceExhausted, path: path, message: "the counter has 4 bytes only")
+                        throw ZooKeeperError(
+                            .sequenceExhausted, path: path, message: "the 4-byte counter would overflow")
                     }
                     (number, bytes) = (after, encoded)
                     return .init(before: before, after: after)

@@ -77,7 +77,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             return (state.data, state.client)
         }
         guard isRegistered, let stat = try await client.exists(path), stat.ephemeralOwner == client.sessionID else {
-            throw ZooKeeperError(.noNode, path: path, message: "it is not registered now")
+            throw ZooKeeperError(.noNode, path: path, message: "the instance is not currently registered")
         }
         try await client.setData(at: path, to: bytes, version: stat.version)
     }

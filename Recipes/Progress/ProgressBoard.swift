@@ -84,7 +84,7 @@ public struct ProgressBoard: Sendable {
         _ name: String, total: Int64? = nil, text: String = "", timeout: Duration? = nil
     ) async throws -> ProgressWorker {
         guard name != ProgressRecords.tallyName else {
-            throw ZooKeeperError(.badArguments, path: group.path, message: "\(name) is a node of the board itself")
+            throw ZooKeeperError(.badArguments, path: group.path, message: "\(name) is reserved for the board")
         }
         let report = ProgressReport(total: total, text: text)
         let membership = try await group.join(

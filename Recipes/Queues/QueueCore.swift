@@ -85,7 +85,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     func prefix(for place: ItemPlace) throws(ZooKeeperError) -> String {
         if let prefix = settings.layout.prefix(for: place) { return prefix }
         throw ZooKeeperError(
-            .badArguments, path: settings.path, message: "the layout of this queue has no place \(place)")
+            .badArguments, path: settings.path, message: "the layout of this queue cannot express \(place)")
     }
 
     /// Puts items in order, in transactions of at most a hundred.
@@ -178,7 +178,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
             guard error.code == .cancelled, expiry.isSet else { throw error }
             throw ZooKeeperError(
                 .operationTimeout, path: settings.path,
-                message: "no answer came in time; the outcome is unknown")
+                message: "no reply arrived in time; the outcome is unknown")
         }
         throw ZooKeeperError(.cancelled, path: settings.path)
     }
@@ -538,7 +538,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// so a change wakes one client.
     private func waitForTurn(_ line: Contenders) async throws(ZooKeeperError) -> Hold {
         guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
-            preconditionFailure("whoever waits without limit gets a place or an error")
+            preconditionFailure("an acquire without a deadline returned no hold and no error")
         }
         return hold
     }
@@ -954,7 +954,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         return ZooKeeperError(
             code, path: settings.path,
             message: skipped.map {
-                "\(code.explanation); \($0.text) leaves no room for a claim and can only be taken"
+                "\(code.explanation); \($0.text) is too large to claim and can only be taken"
             })
     }
 }
@@ -1033,7 +1033,7 @@ struct QueueSnapshot: Sendable {
 
 /// The underlying error of a put or take that may have been applied, and so must not be retried on the next session.
 struct UnknownOutcome: Error, CustomStringConvertible {
-    var description: String { "a transaction without an answer: the outcome is unknown" }
+    var description: String { "a transaction got no reply: the outcome is unknown" }
 }
 
 extension ZooKeeperClient {

@@ -125,7 +125,7 @@ public struct Schedule: Sendable {
         // Errors can be ignored here, because the process meets and throws them when it becomes the active scheduler.
         guard let status = try? await admin.statusAsStandby() else { return }
         if status.timetable != rules.timetable.description {
-            let reason = "the scheduler on duty keeps \(status.timetable); this one has \(rules.timetable)"
+            let reason = "the scheduler on duty uses \(status.timetable); this one has \(rules.timetable)"
             schedulers.sessions.session.tell(RecipeEvent(.differs, of: Scheduler.recipe, at: path, reason: reason))
         }
         observer?(status)

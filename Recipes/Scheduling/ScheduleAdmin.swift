@@ -123,7 +123,7 @@ struct ScheduleAdmin: Sendable {
                 if error.code == .noNode {
                     throw ZooKeeperError(
                         .noNode, path: path,
-                        message: "there is no schedule, or only schedulers of an earlier release have kept it")
+                        message: "there is no schedule, or only schedulers of an earlier release have run it")
                 }
                 guard error.code == .badVersion, round < RecipeLimits.attempts.value else { throw error }
             }

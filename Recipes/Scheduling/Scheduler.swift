@@ -174,7 +174,7 @@ struct Scheduler: Sendable {
         guard let names = try? await client.children(of: schedule.schedulers.path).names,
             names.compactMap(ContenderName.init).count > 1
         else { return false }
-        tell(.failed, "gives the duty away after \(failures) \(failures == 1 ? "failure" : "failures in a row")")
+        tell(.failed, "hands over to a standby after \(failures) \(failures == 1 ? "failure" : "failures in a row")")
         return true
     }
 

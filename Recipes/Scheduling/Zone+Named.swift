@@ -21,7 +21,7 @@ extension Zone {
         do throws(DiskError) {
             var disk = FileDisk()
             guard try disk.exists(folder) else {
-                throw DiskError(.notFound, path: folder, message: "not there; install the package tzdata")
+                throw DiskError(.notFound, path: folder, message: "missing; install the package tzdata")
             }
             let file = try disk.open(path)
             defer { disk.close(file) }

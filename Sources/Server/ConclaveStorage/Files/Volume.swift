@@ -100,6 +100,16 @@ package struct Volume<D: Disk> {
         }
     }
 
+    /// Returns the first of the paths `name`, `name.2`, `name.3` and so on that does not exist in `directory`.
+    mutating func unusedPath(for name: String, in directory: String) throws(StorageError) -> String {
+        var (path, number) = (PathText.join(directory, name), 1)
+        while try exists(path) {
+            number += 1
+            path = PathText.join(directory, "\(name).\(number)")
+        }
+        return path
+    }
+
     /// Syncs the contents of an existing file. The caller must sync the folder to make the name durable.
     mutating func synchronize(path: String) throws(StorageError) {
         let file = try openForWriting(path)

@@ -177,16 +177,20 @@ extension Store {
     }
 
     private mutating func moveAside() throws(StorageError) {
-        try moveAside(FileName.isOfStore)
+        try moveAside(keepsEarlier: false, FileName.isOfStore)
         try write(.fetching)
     }
 
-    mutating func moveAside(_ isMeant: (String) -> Bool) throws(StorageError) {
+    /// Moves the selected files to `conclave.damaged`.
+    ///
+    /// - Parameter keepsEarlier: whether a file of the same name that is already there must not be overwritten.
+    mutating func moveAside(keepsEarlier: Bool = true, _ isMeant: (String) -> Bool) throws(StorageError) {
         for folder in directory.folders {
             let aside = DataDirectory.aside(folder)
             try volume.createDurableDirectory(aside)
             for name in try volume.list(folder) where isMeant(name) {
-                try volume.rename(PathText.join(folder, name), to: PathText.join(aside, name))
+                let target = keepsEarlier ? try volume.unusedPath(for: name, in: aside) : PathText.join(aside, name)
+                try volume.rename(PathText.join(folder, name), to: target)
             }
             try volume.synchronizeDirectory(aside)
             try volume.synchronizeDirectory(folder)

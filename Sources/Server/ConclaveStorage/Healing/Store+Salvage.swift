@@ -70,9 +70,16 @@ extension Store {
         var window = reader.window
         let size = try window.endOfNonZero(in: reader.offset..<window.size, &volume)
         guard size > reader.offset else { return }
-        let copy = try volume.copy(file, through: size, to: PathText.join(aside, FileName.log(name)))
-        defer { volume.close(copy) }
-        try volume.synchronize(copy)
+        let copyPath = try volume.unusedPath(for: FileName.log(name), in: aside)
+        do throws(StorageError) {
+            let copy = try volume.copy(file, through: size, to: copyPath)
+            defer { volume.close(copy) }
+            try volume.synchronize(copy)
+        } catch {
+            // Failed attempts on a full disk must not pile up partial copies. Only the first error is reported.
+            try? volume.remove(copyPath)
+            throw error
+        }
         try volume.synchronizeDirectory(aside)
         try volume.truncate(file, to: reader.offset)
         try volume.synchronize(file)

@@ -153,4 +153,30 @@ import Testing
         }
         for (name, bytes) in kept { #expect(disk.contents(of: folder + name) == bytes, "\(name)") }
     }
+
+    @Test(
+        "A give-up that a crash interrupts continues in the same folder, and a later one gets a new folder",
+        arguments: [History.folder, "/logs"])
+    func interruptedGiveUp(logs: String) throws {
+        func carryOut(on disk: SimulatedDisk) throws -> SimulatedDisk {
+            var decisions = PendingDecisions(dataDirectory: History.folder, logDirectory: logs, disk: disk)
+            _ = try decisions.carryOut(hasOtherVoters: false, seed: 1)
+            return decisions.disk
+        }
+        var disk = SimulatedDisk()
+        for number in 1...2 {
+            try alone(&disk, logs: logs)
+            disk.put([], at: History.folder + "/" + Decision.giveUp.fileName)
+            disk.capturesCrashes = true
+            let finished = try carryOut(on: disk)
+            #expect(finished.paths.contains(Self.replaced + "\(number)/snapshot.0") && finished.captures.count > 5)
+            for moment in finished.captures {
+                for survival in [Survival.nothing, .everything] {
+                    let resumed = try carryOut(on: moment.afterCrash(survival, seed: 0))
+                    #expect(Set(resumed.paths) == Set(finished.paths))
+                }
+            }
+            disk = finished.afterCleanEnd()
+        }
+    }
 }

@@ -89,19 +89,45 @@ package struct PendingDecisions<D: Disk> {
         return ["this server continues alone: its new history \(id) replaces the history of its ensemble"]
     }
 
-    /// Moves all files of the history into a new numbered folder of `conclave.replaced`, and returns where they are.
+    /// Moves all files of the history into one numbered folder of `conclave.replaced`, and returns where they are.
     private mutating func setFilesAside() throws(StorageError) -> String {
-        let number = try directory.nextReplacedNumber(&volume)
-        let targets = directory.folders.map { PathText.join(DataDirectory.replaced($0), "\(number)") }
-        let records = [FileName.history, FileName.committed, FileName.healing]
+        let next = try directory.nextReplacedNumber(&volume)
+        let resumes = next > 1 ? try wasMoveInterrupted(into: next - 1) : false
+        let targets = replacedFolders(resumes ? next - 1 : next)
         for (folder, target) in zip(directory.folders, targets) {
             try volume.createDurableDirectory(target)
-            for name in try volume.list(folder) where FileName.isOfStore(name) || records.contains(name) {
+            for name in try historyFiles(in: folder) {
                 try volume.rename(PathText.join(folder, name), to: PathText.join(target, name))
             }
             try volume.synchronizeDirectory(target)
             try volume.synchronizeDirectory(folder)
         }
         return targets.joined(separator: " and ")
+    }
+
+    /// Returns whether a crash interrupted ``setFilesAside()`` while it was filling the folders with this number.
+    ///
+    /// Files move in a fixed order, so after an interruption every moved file precedes every remaining file. A folder
+    /// with an earlier history fails this test, because its logs and snapshots sort after the current metadata files.
+    /// If a power failure has reordered the renames, the test fails too, and the remaining files get a new folder.
+    private mutating func wasMoveInterrupted(into number: Int) throws(StorageError) -> Bool {
+        var (moved, remaining) = ([String](), [String]())
+        for (index, target) in replacedFolders(number).enumerated() {
+            moved += try historyFiles(in: target).map { "\(index)/\($0)" }
+            remaining += try historyFiles(in: directory.folders[index]).map { "\(index)/\($0)" }
+        }
+        guard let lastMoved = moved.last, let firstRemaining = remaining.first else { return true }
+        return lastMoved < firstRemaining
+    }
+
+    private func replacedFolders(_ number: Int) -> [String] {
+        directory.folders.map { PathText.join(DataDirectory.replaced($0), "\(number)") }
+    }
+
+    /// Returns the sorted names of the files in `folder` that belong to a history.
+    private mutating func historyFiles(in folder: String) throws(StorageError) -> [String] {
+        guard try volume.exists(folder) else { return [] }
+        let records = [FileName.history, FileName.committed, FileName.healing]
+        return try volume.list(folder).filter { FileName.isOfStore($0) || records.contains($0) }.sorted()
     }
 }

@@ -180,4 +180,14 @@ final class EnvironmentTests {
         let done = "configuration reloaded"
         #expect(told == [[restart, done + "; now in force: maxCnxns"], [restart, done], [done]])
     }
+
+    @Test(
+        "A Java option with an invalid value for a security switch stops the start",
+        arguments: ["client.certReload", "sslQuorumReloadCertFiles", "client.portUnification", "enforceQuota"])
+    func invalidSecuritySwitch(key: String) throws {
+        let file = "dataDir=\(folder.path)\nclientPort=2181\n"
+        let message = refusal { try load(["JVMFLAGS": "-Dzookeeper.\(key)=yes"], file: file) }
+        #expect(message.contains("\(key) must be true or false"))
+        for value in ["true", "false", "no"] { _ = try load(["JVMFLAGS": "-Dzookeeper.\(key)=\(value)"], file: file) }
+    }
 }

@@ -146,11 +146,22 @@ struct JavaOptions: Sendable {
         // A standalone server has no connections to other servers that could be protected.
         guard key.ensemble == nil || configuration.ensemble != nil else { return nil }
         let harmless: [String]? =
-            protectingFlags.contains(name) ? offValues : protectingFileKeys[name]
+            protectingFlags.contains(name) || isSecuritySwitch(key) ? offValues : protectingFileKeys[name]
         guard let harmless, !harmless.contains(value) else { return nil }
         let consequence = ConfigurationKey.consequence(without: name)
         if key.reading == .file { return "counts only in the file, as \(name)\(consequence)" }
         return value == "true" ? nil : "must be true or false, without quotes\(consequence)"
+    }
+
+    /// Returns whether `key` is a Boolean Java property that concerns security or enforces quotas. An invalid value
+    /// would be read as `false`, which can even disable a protection that is on by default, such as reloading CRLs.
+    private static func isSecuritySwitch(_ key: ConfigurationKey) -> Bool {
+        switch (key.reading, key.effect, key.ensemble) {
+        case (.property, .flag, _), (.property, _, .flag?):
+            key.name == "enforceQuota"
+                || ConfigurationKey.securitySections.flatMap(\.keys).contains { $0.name == key.name }
+        default: false
+        }
     }
 
     private static func isZooKeepers(_ name: String) -> Bool {

@@ -4,10 +4,10 @@ import ConclaveWire
 /// Recovery loads the newest intact snapshot and replays every later transaction.
 ///
 /// ```
-/// snapshots   none, but transactions exist      refuse (or begin from the empty tree, if told to trust)
-///             none, but there was something     refuse
+/// snapshots   none, but transactions exist      refuse (or start from an empty tree, with snapshot.trust.empty)
+///             none, but signs of earlier data    refuse
 ///             none at all                       write snapshot.0 and begin
-///             newest damaged                    the next older one, if the logs reach from it past the damaged one
+///             newest damaged                    use an older one, if the logs cover the difference
 /// logs        clean end, torn tail of the last  the end of the history; the tail is cut
 ///             damage, gap, missing end          refuse
 /// ```

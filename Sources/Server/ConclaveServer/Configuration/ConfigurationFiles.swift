@@ -5,7 +5,7 @@ import ConclaveSystem
 /// The files that define an ensemble's membership. The server rewrites them after a reconfiguration.
 ///
 /// ```
-/// zoo.cfg                        the main file; names the next one once the ensemble has been changed
+/// zoo.cfg                        the main file; after a reconfiguration it names the current dynamic file
 /// zoo.cfg.dynamic.100000000      the list of servers of one version
 /// zoo.cfg.dynamic.next           a change that was proposed and is not known to be committed
 /// zoo.cfg.bak                    the main file as it was when it still held the list itself

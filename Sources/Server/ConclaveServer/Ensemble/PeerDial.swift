@@ -5,7 +5,7 @@ import ConclaveTransport
 /// Connects to a server that may have several names and addresses. The first connection that succeeds is used.
 ///
 /// ```
-/// names ─ looked up, each aside ─▶ waiting ─ one at a time ─▶ under way ─ first ─▶ completion
+/// names ─ resolved in parallel ─▶ waiting ─ started one by one ─▶ under way ─ first success ─▶ completion
 /// ```
 ///
 /// An unreachable address can take seconds to fail, so the next address is tried after a short delay, or immediately

@@ -11,7 +11,7 @@ import ConclaveCore
 /// 20  long     accepted epoch, at least
 /// 28  long     current epoch, at least
 /// 36  long     current epoch, at most
-/// 44  32 times int epoch, long the zxid in front of its first transaction; zeros where there are fewer
+/// 44  32 times int epoch, long zxid that precedes the epoch's first transaction; unused entries are zero
 ///     int      Adler-32 of the bytes before
 /// ```
 struct MemberRecord: Equatable, Sendable {

@@ -5,8 +5,8 @@ import ConclaveCore
 ///
 /// ```
 /// damaged ─ beginHealing ─▶ files set aside ─▶ fetching ─ setCurrentEpoch ─▶ whole
-///    ├───── fill: the holes of its logs, with entries of others ────────────▶ whole
-///    └───── a person accepts the loss: cut in front of the damage ──────────▶ whole
+///    ├───── fill: repair the logs with other servers' entries ──────────────▶ whole
+///    └───── the operator accepts the loss: truncate before the damage ──────▶ whole
 /// ```
 extension Store {
     /// The contents of the file `conclave.healing`.

@@ -8,10 +8,10 @@ import ConclaveWire
 ///  0  8 bytes  "CNCLHIST"
 ///  8  int      version, 1
 /// 12  long     id, 0 for none
-/// 20  int      the epoch in which it was proposed, 0 if it is settled
+/// 20  int      the epoch in which the id was proposed, 0 if the id is final
 /// 24  byte     company
-/// 25  int      the newest epoch of that company, 0 for an ensemble
-/// 29  int      how many servers it has met, -1 if that is not known; a long for each
+/// 25  int      the newest epoch without other voters, 0 for an ensemble
+/// 29  int      the number of known servers, -1 if unknown; then a long id for each
 ///     trail    see ``EpochTrail``
 ///     long     the id of the successor, 0 for none     ┐ optional; earlier releases
 ///     ids      see ``HistoryGreeting/ancestors``       ┘ ignore both

@@ -10,9 +10,9 @@ package enum Keeping: Equatable, Sendable {
 /// Preserves truncated or replaced data in the folder `conclave.replaced`.
 ///
 /// ```
-/// cut-7.log                    transactions that were cut off, as a log; the newest such cuts are kept
-/// cut-7.snapshot.100000a3f     the newest snapshot, if it reaches behind the cut
-/// 1/                           all files of a history that was replaced; kept until a person deletes it
+/// cut-7.log                    the transactions of one truncation, as a log; only recent truncations are kept
+/// cut-7.snapshot.100000a3f     the newest snapshot, if it contains truncated transactions
+/// 1/                           all files of a history that was replaced; kept until the operator deletes it
 /// ```
 extension Store {
     /// Copies the transactions after `zxid` to `conclave.replaced`. The log must have been rolled.

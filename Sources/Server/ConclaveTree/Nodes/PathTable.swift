@@ -4,8 +4,8 @@
 /// hash, so neither growth nor a miss has to read a node. The caller compares the paths of the candidate nodes.
 /// ```
 /// bucket: 8 words of 64 bits
-///   0...6   hash in the upper half, node in the lower; all ones: empty, and so are those behind it
-///   7       the number of the overflow bucket that goes on, or all ones
+///   0...6   hash in the upper half, node in the lower; all ones marks the first empty entry
+///   7       the number of the next overflow bucket, or all ones if there is none
 /// ```
 /// Source: Litwin, Linear Hashing: A New Tool for File and Table Addressing (VLDB 1980).
 struct PathTable: Sendable {

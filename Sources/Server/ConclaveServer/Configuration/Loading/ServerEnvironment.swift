@@ -3,7 +3,7 @@ import ConclaveCore
 /// The environment variables that configure a server.
 ///
 /// ```
-/// CONCLAVE_CFG_TICK_TIME=2000    any key; case and punctuation of its name do not count
+/// CONCLAVE_CFG_TICK_TIME=2000    any key; case and punctuation in its name are ignored
 /// CONCLAVE_MY_ID=ordinal         see ``ServerIdentity``
 /// ZOO_TICK_TIME=2000             as in the official image of Apache ZooKeeper
 /// ```

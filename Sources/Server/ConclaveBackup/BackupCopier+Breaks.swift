@@ -49,13 +49,13 @@ extension BackupCopier {
         // either.
         guard (try? trial.apply(next, from: source.path)) != nil else { return false }
         if let committed = catalog.newestCommitted, committed > common.zxid {
-            throw foreign("it lacks the committed transaction \(committed)")
+            throw differentHistoryError("it lacks the committed transaction \(committed)")
         }
         if let part = catalog.parts.last(where: { $0.start <= common.zxid && common.zxid <= $0.end }) {
             var own = try ReplayedState(part, in: &folder, checksDigests: checksDigests)
             try own.replay(part, in: &folder) { $0.header.zxid <= common.zxid }
             guard own.zxid == common.zxid, own.tree.digest == common.tree.digest else {
-                throw foreign("its tree at \(common.zxid) differs")
+                throw differentHistoryError("its tree at \(common.zxid) differs")
             }
         }
         catalog.parts.removeAll { $0.start > common.zxid }
@@ -95,7 +95,7 @@ extension BackupCopier {
     ) throws(StorageError) -> (state: ReplayedState, next: Transaction?, since: Int64) {
         let own = try source.seek(name.zxid).flatMap { $0.header.zxid == name.zxid ? $0.header : nil }
         var (state, hasDigest) = try read(name)
-        let reach = state.tree.newestTrace
+        let reach = state.tree.newestContainedZxid
         var next = try source.next(after: state.zxid)
         // Only its digest records how far a fuzzy snapshot reaches, so without a digest the entire log is replayed.
         while let transaction = next, transaction.header.zxid <= max(wanted, reach) || !hasDigest {
@@ -117,7 +117,7 @@ extension BackupCopier {
 
 extension DataTree {
     /// The newest transaction whose effects the tree contains, even partly.
-    fileprivate var newestTrace: Zxid {
+    fileprivate var newestContainedZxid: Zxid {
         var copy = self
         // Reset `/zookeeper/config`, whose mzxid is the version of the server list and may not belong to this history.
         copy.installConfiguration([], version: .zero, timeMilliseconds: 0)

@@ -46,7 +46,7 @@ package struct BackupCopier<D: Disk> {
     /// Caches the digest of the most recently read snapshot that was taken at the start of an epoch.
     var epochSnapshot: (zxid: Zxid, digest: Int64)?
     private var unwritten = ByteWriter()
-    private var told = BackupProgress()
+    private var unreportedProgress = BackupProgress()
     /// The newest zxid of the backup that was also found in the server's files during the last scan.
     private var reached = Zxid.zero
     private var hasNotedTime = false
@@ -69,8 +69,8 @@ package struct BackupCopier<D: Disk> {
 
     /// Returns the progress that has become durable since the last call, including progress from rounds that threw.
     package mutating func takeProgress() -> BackupProgress {
-        defer { told = BackupProgress() }
-        return told
+        defer { unreportedProgress = BackupProgress() }
+        return unreportedProgress
     }
 
     /// Copies the new transactions. After an error the backup is still consistent, and the call can be repeated.
@@ -112,7 +112,7 @@ package struct BackupCopier<D: Disk> {
         guard let history, let theirs = source.history, history != theirs,
             !RestoreOrder.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
         else { return }
-        throw foreign("its history is \(theirs), and that of the backup \(history)")
+        throw differentHistoryError("its history is \(theirs), and that of the backup \(history)")
     }
 
     private mutating func load() throws(StorageError) {
@@ -130,7 +130,7 @@ package struct BackupCopier<D: Disk> {
         guard var state = state.take() else { preconditionFailure("a backup with parts has a state") }
         defer { self.state = state }
         let found = try source.seek(state.zxid)
-        if let found, state.contradicts(found) { throw foreign("its transaction \(state.zxid) differs") }
+        if let found, state.contradicts(found) { throw differentHistoryError("its transaction \(state.zxid) differs") }
         reached = found?.header.zxid ?? .zero
         while let next = try source.next(after: state.zxid) {
             let end = state.zxid
@@ -222,11 +222,11 @@ package struct BackupCopier<D: Disk> {
         try folder.publish(catalog)
         let hasOtherParts = catalog.parts.map(\.number) != published.parts.map(\.number)
         published = catalog
-        told.transactions += progress.transactions
-        told.snapshots += progress.snapshots
-        told.gaps += progress.gaps
-        told.cuts += progress.cuts
-        told.damage += progress.damage
+        unreportedProgress.transactions += progress.transactions
+        unreportedProgress.snapshots += progress.snapshots
+        unreportedProgress.gaps += progress.gaps
+        unreportedProgress.cuts += progress.cuts
+        unreportedProgress.damage += progress.damage
         progress = BackupProgress()
         if hasOtherParts { try folder.sweep(keeping: catalog) }
     }
@@ -235,7 +235,7 @@ package struct BackupCopier<D: Disk> {
         source.damage ?? StorageError(.gap, file: source.path, "the transactions after \(end) are missing")
     }
 
-    func foreign(_ reason: String) -> StorageError {
+    func differentHistoryError(_ reason: String) -> StorageError {
         StorageError(
             .layout, file: source.path,
             "this is not the history in \(folder.path): \(reason); it needs a backup of its own")

@@ -65,7 +65,7 @@ extension Store {
                 syncing: member == nil ? nil : directory.snapshotPath(FileName.member), &volume)
             try writeEpoch(epoch, FileName.currentEpoch)
             try record(syncs: false) { $0.current = epoch...epoch }
-            try takeOver()
+            try takeOwnership()
             guard isHealing else { return }
             // The data has been restored, so remove any pending `accept-loss`. It must not apply to a later loss.
             try Decision.acceptLoss.remove(from: directory, &volume)

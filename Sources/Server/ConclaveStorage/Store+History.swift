@@ -118,7 +118,7 @@ extension Store {
                 let proposal = Proposal(transaction)
                 guard proposal.zxid <= through else { return true }
                 guard found.last?.zxid.isFollowed(by: proposal.zxid) ?? true else { return false }
-                if let last = found.last?.zxid, joints.separates(last, from: proposal.zxid) { return false }
+                if let last = found.last?.zxid, epochBoundaries.separates(last, from: proposal.zxid) { return false }
                 found.append(proposal)
                 bytes += proposal.byteCount
                 guard bytes >= limitBytes else { continue }

@@ -33,7 +33,7 @@ extension Store {
         var candidates = try directory.snapshotFiles(&volume)
         if candidates.isEmpty {
             let hasLogs = try hasEntries(files)
-            guard try mayBeginAnew(hasLogs: hasLogs, confirmed) else {
+            guard try mayStartEmpty(hasLogs: hasLogs, confirmed) else {
                 // Any logs here are empty. Remove them, because a new log may need the same name.
                 try TornTailRepair.clean(nil, end: recovered.lastZxid, in: directory, &volume)
                 try establish(&recovered, confirmed)
@@ -43,7 +43,7 @@ extension Store {
             recovered.isNew = !hasLogs
             candidates = try directory.snapshotFiles(&volume)
         }
-        try forgetInitializeMark()
+        try removeInitializeMarker()
         try directory.removeTemporaries(&volume)
 
         let base = try loadSnapshot(candidates, into: &target, &recovered)
@@ -51,7 +51,7 @@ extension Store {
         recovered.snapshot = base.name
         recovered.snapshotZxid = base.zxid
         var replay = LogReplay<D>(directory, files: files, base: base.zxid, limit: options.maximumEntryBytes)
-        replay.joints = joints
+        replay.epochBoundaries = epochBoundaries
         // The newer snapshots that could not be loaded. The logs must contain each of their zxids, because a snapshot
         // received from a leader covers transactions that are in no local log.
         var skipped = candidates.prefix { $0.zxid != base.zxid }.map(\.zxid)
@@ -101,7 +101,7 @@ extension Store {
     }
 
     /// Returns whether a directory without any snapshot may start from an empty tree.
-    private mutating func mayBeginAnew(hasLogs: Bool, _ confirmed: Zxid?) throws(StorageError) -> Bool {
+    private mutating func mayStartEmpty(hasLogs: Bool, _ confirmed: Zxid?) throws(StorageError) -> Bool {
         // The replay will check that the logs are complete from the first transaction to the last.
         if hasLogs, options.trustEmptySnapshot { return true }
         if hasLogs {
@@ -156,7 +156,7 @@ extension Store {
     }
 
     /// Removes the `initialize` file, which is no longer needed once a snapshot exists.
-    private mutating func forgetInitializeMark() throws(StorageError) {
+    private mutating func removeInitializeMarker() throws(StorageError) {
         let path = PathText.join(directory.logRoot, FileName.initialize)
         if try volume.exists(path) {
             try volume.remove(path)

@@ -30,7 +30,7 @@ package struct Store<D: Disk> {
     /// The member record, or `nil` for a standalone server.
     var member: MemberRecord?
     /// This server's id, set only while the member record names another server as the owner of the files.
-    var borrower: Int64?
+    var pendingOwner: Int64?
     var isHealing = false
     /// The I/O error that made recovery skip a snapshot which may be intact.
     var unreadable: StorageError?
@@ -86,7 +86,9 @@ package struct Store<D: Disk> {
         do throws(StorageError) {
             try batch.check(after: max(lastZxid, .zero), maximumEntryBytes: options.maximumEntryBytes)
             if !batch.isEmpty {
-                if batch.firstZxid.counter == 1 || !batch.joints.isEmpty { try recordJoints(of: batch) }
+                if batch.firstZxid.counter == 1 || !batch.epochBoundaries.isEmpty {
+                    try recordEpochBoundaries(of: batch)
+                }
                 try log.append(batch, &volume)
                 lastZxid = batch.lastZxid
                 if options.forceSync { try mark?.confirm(lastZxid, &volume) }
@@ -96,12 +98,12 @@ package struct Store<D: Disk> {
         } catch { throw fail(error) }
     }
 
-    private mutating func recordJoints(of batch: borrowing LogBatch) throws(StorageError) {
-        let first = EpochJoints.Joint(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
-        let joints = (batch.firstZxid.counter == 1 ? [first] : []) + batch.joints
+    private mutating func recordEpochBoundaries(of batch: borrowing LogBatch) throws(StorageError) {
+        let first = EpochBoundaries.Boundary(epoch: batch.firstZxid.epoch, before: max(lastZxid, .zero))
+        let epochBoundaries = (batch.firstZxid.counter == 1 ? [first] : []) + batch.epochBoundaries
         // Usually `setCurrentEpoch` has already stored the epoch boundary, and no write is needed.
-        guard !joints.allSatisfy(self.joints.all.contains) else { return }
-        try record(syncs: options.forceSync) { for joint in joints { $0.joints.add(joint) } }
+        guard !epochBoundaries.allSatisfy(self.epochBoundaries.all.contains) else { return }
+        try record(syncs: options.forceSync) { for boundary in epochBoundaries { $0.epochBoundaries.add(boundary) } }
     }
 
     /// Closes the files cleanly, so that the next start finds no torn write. The store can be recovered again.

@@ -190,7 +190,7 @@ struct LocalQuorumTests {
                 let next = try await quorum.untilLeader(otherThan: leader)
                 try await journal.waitForAcknowledgements(journal.count + 10)
                 try quorum.resume(leader)
-                _ = try await quorum.board.until { state in
+                _ = try await quorum.shared.until { state in
                     state.members.contains { $0.id == leader && $0.leads } ? nil : true
                 }
                 try await quorum.untilServing()

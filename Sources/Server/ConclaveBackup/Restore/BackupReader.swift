@@ -56,7 +56,7 @@ package struct BackupReader<D: Disk> {
         let numbers = try numbers(from: state, in: index, order, &report)
         var rewriter = RestoreRewriter(state.tree, report)
         rewriter.endSessions()
-        rewriter.moveOn(numbers, idPaths: order.idPaths)
+        rewriter.advanceNumbers(numbers, idPaths: order.idPaths)
         return rewriter.finish()
     }
 

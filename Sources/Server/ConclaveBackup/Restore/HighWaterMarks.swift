@@ -6,7 +6,7 @@ import RecipeLayouts
 /// a restored ensemble does not issue them again.
 struct HighWaterMarks {
     /// A node that was created after the restore point.
-    struct Latecomer {
+    struct LaterNode {
         let acl: [ACL]
         let isContainer: Bool
         let hasData: Bool
@@ -17,10 +17,10 @@ struct HighWaterMarks {
     /// The highest value of each node whose data looks like a counter.
     private(set) var counters: [NodePath: Int64] = [:]
     /// Parents of sequential nodes.
-    private(set) var numbering: Set<NodePath> = []
+    private(set) var sequenceParents: Set<NodePath> = []
     /// The sequence parents and counter nodes that were created after the restore point and not deleted, with their new
     /// ancestors.
-    private(set) var latecomers: [NodePath: Latecomer] = [:]
+    private(set) var laterNodes: [NodePath: LaterNode] = [:]
     /// The sequence parents and counter nodes that are containers kept alive by a recipe's pin child, each with the ACL
     /// of that child.
     private(set) var pinned: [NodePath: [ACL]] = [:]
@@ -49,7 +49,7 @@ struct HighWaterMarks {
             guard node.stat.childCreates > 0, let index = tree.find(path) else { return }
             sequences[path] = max(sequences[path] ?? 0, node.stat.childCreates)
             // Children have been deleted, and they may have been sequential.
-            if node.stat.childCreates > tree.childCount(of: index) { numbering.insert(path) }
+            if node.stat.childCreates > tree.childCount(of: index) { sequenceParents.insert(path) }
         }
     }
 
@@ -69,7 +69,7 @@ struct HighWaterMarks {
     /// Records which sequence parents and counters still exist in `tree`, the state before a gap or at the end of the
     /// backup.
     mutating func noteEnd(_ tree: DataTree) {
-        for path in numbering.union(counters.keys) {
+        for path in sequenceParents.union(counters.keys) {
             // Skip nodes that were deleted or that the server deletes automatically. Their numbering restarts even
             // without a restore.
             guard let node = tree.find(path) else { continue }
@@ -79,7 +79,7 @@ struct HighWaterMarks {
             }
             for step in sequence(first: path, next: \.parent) {
                 guard moment.find(step) == nil, let node = tree.find(step) else { break }
-                latecomers[step] = Latecomer(
+                laterNodes[step] = LaterNode(
                     acl: tree.acl(of: node), isContainer: tree.storedStat(of: node).owner != 0 && pinned[step] == nil,
                     hasData: tree.dataLength(of: node) > 0 && tree.data(of: node) != RecipeMarks.sequentialIDs)
             }
@@ -91,6 +91,6 @@ struct HighWaterMarks {
     }
 
     private mutating func noteName(_ path: NodePath) {
-        if SequentialName(path.name) != nil, let parent = path.parent { numbering.insert(parent) }
+        if SequentialName(path.name) != nil, let parent = path.parent { sequenceParents.insert(parent) }
     }
 }

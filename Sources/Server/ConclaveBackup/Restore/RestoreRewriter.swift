@@ -26,10 +26,10 @@ struct RestoreRewriter {
         }
     }
 
-    mutating func moveOn(_ numbers: HighWaterMarks, idPaths: [NodePath]) {
+    mutating func advanceNumbers(_ numbers: HighWaterMarks, idPaths: [NodePath]) {
         let margin = report.record.margin
         for (path, highest) in numbers.counters.sorted(by: { $0.key < $1.key }) {
-            guard tree.find(path) != nil || numbers.latecomers[path] != nil else { continue }
+            guard tree.find(path) != nil || numbers.laterNodes[path] != nil else { continue }
             guard sequence(first: path, next: \.parent).contains(where: idPaths.contains) else {
                 report.otherCounters.append(path)
                 continue
@@ -40,8 +40,8 @@ struct RestoreRewriter {
             apply(.setData(path: path, data: writer.bytes, version: tree.stat(of: node).version &+ 1))
             report.raisedCounters.append(path)
         }
-        for path in numbers.numbering.sorted() where numbers.latecomers[path]?.isContainer == false && !isBuiltIn(path)
-        {
+        for path in numbers.sequenceParents.sorted()
+        where numbers.laterNodes[path]?.isContainer == false && !isBuiltIn(path) {
             _ = add(path, isCounter: false, numbers)
         }
         for (path, acl) in numbers.pinned.sorted(by: { $0.key < $1.key }) {
@@ -77,10 +77,10 @@ struct RestoreRewriter {
     /// Recreates a node that was created after the restore point, and its missing ancestors.
     /// - Returns: whether the node now exists.
     private mutating func add(_ path: NodePath, isCounter: Bool, _ numbers: HighWaterMarks) -> Bool {
-        var missing: [(NodePath, HighWaterMarks.Latecomer)] = []
+        var missing: [(NodePath, HighWaterMarks.LaterNode)] = []
         for step in sequence(first: path, next: \.parent) where tree.find(step) == nil {
             // Do not recreate a node that had data, because an empty node would be a value that no client wrote.
-            guard let node = numbers.latecomers[step], !node.hasData || isCounter && step == path else {
+            guard let node = numbers.laterNodes[step], !node.hasData || isCounter && step == path else {
                 report.notAdded.append(path)
                 return false
             }

@@ -41,7 +41,7 @@ extension ConfigurationParser {
             guard ["any", "loopback"].contains(setting.value) else {
                 throw reader.bad(setting.entry, "must be any or loopback")
             }
-            configuration.security.tellsOnlyLoopback = setting.value == "loopback"
+            configuration.security.restrictsWordsToLoopback = setting.value == "loopback"
         }
     }
 
@@ -53,10 +53,10 @@ extension ConfigurationParser {
         } catch {
             throw reader.error(at: line(of: error.key), error.description)
         }
-        warnOfIdleLists()
+        warnOfUnusedCRLs()
     }
 
-    private mutating func warnOfIdleLists() {
+    private mutating func warnOfUnusedCRLs() {
         let (security, http) = (configuration.security, configuration.http)
         let usesQuorumKeys = configuration.ensemble?.security.servesTLS == true || http.demandsTLS || http.unifiesPort
         for (keys, isUsed) in [(security.clientKeys, security.servesTLS), (security.quorumKeys, usesQuorumKeys)]

@@ -13,7 +13,7 @@ struct ConfigurationParser {
     /// The ensemble keys, which are applied once it is known whether the server is standalone.
     var postponed: [Setting] = []
     /// The entries with unknown keys. If a required key is missing, they are searched for a misspelling of it.
-    private var strangers: [Properties.Entry] = []
+    private var unknownEntries: [Properties.Entry] = []
     /// The raw values of `dataDir` and `dataLogDir`, including any quotes or trailing comment.
     private(set) var folders: [String: String] = [:]
     var standaloneEnabled = true
@@ -59,7 +59,7 @@ struct ConfigurationParser {
         }
         if ServerList.contains(key: entry.key) { return try list.take(bare(entry), reader) }
         guard let key = ConfigurationKey.find(entry.key) else {
-            strangers.append(entry)
+            unknownEntries.append(entry)
             let hint =
                 ConfigurationKey.misnamed[entry.key].map { "; the key is \($0)" }
                 ?? ConfigurationKey.suggestion(for: entry.key).map {
@@ -146,12 +146,12 @@ struct ConfigurationParser {
     /// Returns the error for a missing required key. It points to a line that probably misspells the key, if there is
     /// one.
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError {
-        if let stranger = strangers.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
+        if let unknown = unknownEntries.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
             let found =
-                "\(reader.mention(stranger.line)) says \(Self.visible(stranger.key)), and small letters, capitals and blanks count"
-            return reader.error(at: stranger.line, "\(key) is missing: \(found)")
+                "\(reader.mention(unknown.line)) says \(Self.visible(unknown.key)), and small letters, capitals and blanks count"
+            return reader.error(at: unknown.line, "\(key) is missing: \(found)")
         }
-        guard lines.count > strangers.count else {
+        guard lines.count > unknownEntries.count else {
             let text = lines.isEmpty ? "the file is empty" : "no line of the file has a key that a server knows"
             return reader.missing(key, "\(meaning); \(text)")
         }

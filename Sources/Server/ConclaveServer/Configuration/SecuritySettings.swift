@@ -39,7 +39,7 @@ struct SecuritySettings: Sendable {
     var openNodes = AccessOptions.OpenNodes.allow
     /// Whether sensitive four-letter words are answered only on loopback. If `nil`, they are restricted whenever
     /// authentication is enforced.
-    var tellsOnlyLoopback: Bool?
+    var restrictsWordsToLoopback: Bool?
     var audits = false
     var auditFile: String?
 

@@ -27,7 +27,7 @@ extension ServerDriver: AdminHost {
         let reserve = DescriptorReserve.current
         admin.reservedDescriptors = reserve.storage
         admin.scarcity = (reserve.storageAndServers, reserve.connectionsPerHTTPPort)
-        admin.snapshotShortage = SnapshotRoom(directory: admin.snapshotFolder).shortage
+        admin.snapshotShortage = SnapshotSpaceCheck(directory: admin.snapshotFolder).shortage
         return admin
     }
 

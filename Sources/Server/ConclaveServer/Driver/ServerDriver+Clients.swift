@@ -22,7 +22,7 @@ extension ServerDriver {
         guard isSecure || configuration.security.unifiesClientPort else {
             return serve(socket, peer, address, tls: nil)
         }
-        shakeHands(socket, peer, address, allowsPlain: !isSecure)
+        startHandshake(socket, peer, address, allowsPlain: !isSecure)
     }
 
     func serve(_ socket: Socket, _ peer: SocketAddress?, _ address: String, tls: TLSEngine?, as subject: String? = nil)
@@ -58,14 +58,14 @@ extension ServerDriver {
     func drained(_ id: ConnectionID) {
         flush(id)
         replica.handle(.drained, on: id, at: moment)
-        comeBack()
+        scheduleTurn()
     }
 
     func closed(_ link: ClientLink) {
         connections[link.id] = nil
         limits.closed(from: link.address)
         replica.handle(.closed, on: link.id, at: moment)
-        comeBack()
+        scheduleTurn()
     }
 
     /// Moves pending output from the state machine to a connection, unless the connection's send buffer is above the
@@ -118,7 +118,7 @@ final class ClientLink: ConnectionDelegate {
     let address: String
     let tls: TLSEngine?
     var login: KerberosConversation?
-    private var hasSpoken = false
+    private var hasReceivedBytes = false
     // The reference is weak because a connection may report its closing after the driver has been released.
     private weak var driver: ServerDriver?
     // Set immediately after initialisation, before any delegate method can be called.
@@ -132,7 +132,7 @@ final class ClientLink: ConnectionDelegate {
     }
 
     func connection(_ connection: Connection, received bytes: Span<UInt8>) {
-        if !exchange(&hasSpoken, with: true), connection.hasPeerLeft, let driver {
+        if !exchange(&hasReceivedBytes, with: true), connection.hasPeerLeft, let driver {
             driver.replica.handle(.abandoned, on: id, at: driver.moment)
         }
         driver?.received(bytes, on: id)

@@ -112,7 +112,7 @@ final class ServerDriver {
     /// Reloads certificates and passwords, and applies the settings of `new` that need no restart.
     func reload(_ new: ServerConfiguration?) {
         guard !isStopping else { return }
-        securityWatch.lookNow()
+        securityWatch.pollNow()
         guard let new else { return }
         ConfigurationReload.apply(new, to: &configuration)
         monitor.reload(adminConfiguration)
@@ -223,7 +223,7 @@ final class ServerDriver {
             replica.handle(.turn, at: moment)
             guard performOutput() else { return }
         }
-        comeBack()
+        scheduleTurn()
     }
 
     /// Performs the machine's pending actions.
@@ -267,7 +267,7 @@ final class ServerDriver {
 
     /// Schedules another turn of the event loop. This handles events that arrive after the end of a turn, such as a
     /// connection that drains or closes while it is sending.
-    func comeBack() { loop.schedule(at: loop.now) {} }
+    func scheduleTurn() { loop.schedule(at: loop.now) {} }
 
     /// Takes the machine `inout`, because reading the property through this class would copy the entire machine.
     @inline(never)

@@ -9,9 +9,9 @@ import ConclaveWire
 enum EnsembleStarter {
     /// Starts a server. If an ensemble member's own address is not available yet, it retries every second.
     ///
-    /// - Parameter isGivenUp: polled between attempts. If it returns `true`, the last attempt's error is returned.
+    /// - Parameter isCancelled: polled between attempts. If it returns `true`, the last attempt's error is returned.
     static func start(
-        _ configuration: ServerConfiguration, _ seams: Starter.Seams, isGivenUp: () -> Bool
+        _ configuration: ServerConfiguration, _ seams: Starter.Seams, isCancelled: () -> Bool
     ) -> Result<Starter.Started, ZooKeeperError> {
         var tries = 0
         while true {
@@ -20,7 +20,7 @@ enum EnsembleStarter {
             if tries % 10 == 0 { seams.log.record(ServerEvent(.warning, "\(error); tried again every second")) }
             tries += 1
             for _ in 0..<10 {
-                guard !isGivenUp() else { return result }
+                guard !isCancelled() else { return result }
                 ThreadHandle.pause(milliseconds: 100)
             }
         }

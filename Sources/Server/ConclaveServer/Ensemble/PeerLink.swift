@@ -25,7 +25,7 @@ final class PeerLink: ConnectionDelegate {
     /// The SASL user name with which the peer has logged in.
     var user: String?
     /// The bytes queued since the last check of whether the connection has drained.
-    var unnoticedBytes = 0
+    var bytesSinceDrainCheck = 0
     private weak var network: PeerNetwork?
     // Set immediately after initialisation, before any delegate method can be called.
     var connection: Connection!
@@ -52,7 +52,7 @@ final class PeerLink: ConnectionDelegate {
     func connectionDrained(_ connection: Connection) { network?.drained(id) }
 
     func connectionReachedEnd(_ connection: Connection) {
-        network?.fellSilent(self)
+        network?.stopWaitingForLogin(self)
         connection.finish()
     }
 

@@ -12,18 +12,18 @@ import ConclaveTree
 extension PeerNetwork {
     /// The limit on connections in a TLS handshake, and separately on connections that await authentication. At the
     /// limit the oldest is closed, because real servers finish quickly.
-    private static let strangerLimit = 256
+    private static let unauthenticatedLimit = 256
     private static let loginMilliseconds = Int64(Limits.handshakeTime.value) * 1000
     /// If SASL is optional, how long a peer has to start it after its greeting. This must be shorter than
     /// ``ElectionLinks/replaceableAfterMilliseconds``. Otherwise this server's own connection attempts would make the
     /// peer replace each connection before it is admitted.
-    private static let hesitationMilliseconds: Int64 = 100
+    private static let optionalLoginWaitMilliseconds: Int64 = 100
 
     // MARK: Accepting
 
     func secure(accepted socket: Socket, _ peer: SocketAddress?, _ port: PeerPort) {
         guard let source = security.tls else { return admit(socket, peer, port, nil) }
-        if handshakes.count >= Self.strangerLimit { handshakes.makeRoom() }
+        if handshakes.count >= Self.unauthenticatedLimit { handshakes.makeRoom() }
         handshakes.accept(socket, source.context, allowsPlain: security.settings.unifiesPorts) { [self] outcome in
             do throws(SecurityError) {
                 let admitted = try gatekeeper.admit(outcome, at: port.access, from: peer?.javaHost ?? "local")
@@ -40,20 +40,21 @@ extension PeerNetwork {
         let settings = security.settings
         let demand = PeerGate.Demand(conversation(link), logins: security.logins, isRequired: settings.requiresLogin)
         link.stage = .atGate(PeerGate(port, demanding: settings.offersLogin ? demand : nil))
-        strangers.removeAll { $0.isKnown || $0.connection.isClosed }
-        if strangers.count >= Self.strangerLimit { strangers.removeFirst().connection.close() }
-        strangers.append(link)
+        unauthenticated.removeAll { $0.isKnown || $0.connection.isClosed }
+        if unauthenticated.count >= Self.unauthenticatedLimit { unauthenticated.removeFirst().connection.close() }
+        unauthenticated.append(link)
         limitTime(of: link)
     }
 
     private func awaitLogin(on link: PeerLink) {
         guard security.settings.offersLogin, !security.settings.requiresLogin else { return }
-        loop.schedule(at: loop.now.advanced(byMilliseconds: Self.hesitationMilliseconds)) { [weak self, weak link] in
-            if let link { self?.fellSilent(link) }
+        loop.schedule(at: loop.now.advanced(byMilliseconds: Self.optionalLoginWaitMilliseconds)) {
+            [weak self, weak link] in
+            if let link { self?.stopWaitingForLogin(link) }
         }
     }
 
-    func fellSilent(_ link: PeerLink) {
+    func stopWaitingForLogin(_ link: PeerLink) {
         if case .atGate(let gate) = link.stage, !link.connection.isClosed { judge(gate.ended(), link) }
     }
 

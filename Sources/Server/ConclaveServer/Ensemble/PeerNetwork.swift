@@ -37,7 +37,7 @@ final class PeerNetwork {
     let members: () -> [EnsembleMember]
     let handshakes: TLSAcceptor
     /// The incoming connections that may still be authenticating, oldest first.
-    var strangers: [PeerLink] = []
+    var unauthenticated: [PeerLink] = []
     /// Suppresses repeated warnings. The key combines the message and the peer's host.
     private var complaints = PeerComplaints<String>()
     /// An overall rate limit on warnings, because unauthenticated connections can come from any number of hosts.
@@ -112,12 +112,12 @@ final class PeerNetwork {
     func replace(_ passwords: Passwords) {
         (security.logins, security.own) = (passwords.servers, passwords.own)
         let users = Set(passwords.servers.map(\.user))
-        turnAway { $0.user.flatMap { users.contains($0) ? nil : "the user \($0) has been removed" } }
+        disconnect { $0.user.flatMap { users.contains($0) ? nil : "the user \($0) has been removed" } }
     }
 
-    func closeRevoked() { turnAway { gatekeeper.revocation(of: $0.tls)?.description } }
+    func closeRevoked() { disconnect { gatekeeper.revocation(of: $0.tls)?.description } }
 
-    private func turnAway(because reason: (PeerLink) -> String?) {
+    private func disconnect(because reason: (PeerLink) -> String?) {
         for link in links.values where !link.connection.isClosed {
             guard let reason = reason(link) else { continue }
             refuse(link.connection.peerAddress, at: link.port, reason)
@@ -134,7 +134,7 @@ final class PeerNetwork {
         case .sendLater(let id, let bytes):
             guard let link = links[id] else { return }
             guard case .open = link.stage else { return send(bytes, on: link) }
-            link.connection.sendLater(bytes, by: loop.now.advanced(byMilliseconds: Self.gatheringMilliseconds))
+            link.connection.sendLater(bytes, by: loop.now.advanced(byMilliseconds: Self.batchDelayMilliseconds))
         case .close(let id, let reason):
             guard let link = links[id] else { return }
             if link.port != .election { delegate?.peerLogged(.debug, "closing \(id): \(reason)") }
@@ -162,21 +162,21 @@ final class PeerNetwork {
         }
         link.connection.send(bytes)
         guard link.port != .election else { return }
-        link.unnoticedBytes += bytes.count
-        if link.unnoticedBytes >= Self.noticeableBytes { noticeWhenSent(link) }
+        link.bytesSinceDrainCheck += bytes.count
+        if link.bytesSinceDrainCheck >= Self.drainCheckBytes { scheduleDrainCheck(link) }
     }
 
     /// Draining is checked only after this many bytes, because flow control never waits for less.
-    private static let noticeableBytes = 16 << 10
+    private static let drainCheckBytes = 16 << 10
 
     /// Arranges a `drained` event for the link. The connection itself reports draining only after a write has blocked.
-    private func noticeWhenSent(_ link: PeerLink) {
-        link.unnoticedBytes = 0
-        if sentLinks.isEmpty { loop.schedule(at: loop.now) { [weak self] in self?.noticeSent() } }
+    private func scheduleDrainCheck(_ link: PeerLink) {
+        link.bytesSinceDrainCheck = 0
+        if sentLinks.isEmpty { loop.schedule(at: loop.now) { [weak self] in self?.checkDrained() } }
         sentLinks.insert(link.id)
     }
 
-    private func noticeSent() {
+    private func checkDrained() {
         let sent = sentLinks.sorted()
         sentLinks = []
         for id in sent where pendingBytes(on: id) == 0 { drained(id) }
@@ -190,7 +190,7 @@ final class PeerNetwork {
 
     /// How long `sendLater` output is batched. The delay lets an observer sync its log far less often than the voters,
     /// and is too short for its clients to notice.
-    private static let gatheringMilliseconds: Int64 = 5
+    private static let batchDelayMilliseconds: Int64 = 5
 
     private func setReading(_ isReading: Bool, on id: LinkID) {
         guard let connection = links[id]?.connection, connection.isReadingPaused == isReading else { return }

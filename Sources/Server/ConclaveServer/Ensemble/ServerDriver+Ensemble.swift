@@ -6,7 +6,7 @@ import ConclaveReplica
 extension ServerDriver: PeerNetworkDelegate {
     func peerEvent(_ event: ReplicaEvent) {
         replica.handle(event, at: moment)
-        comeBack()
+        scheduleTurn()
     }
 
     func peerReceived(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort) {

@@ -13,7 +13,7 @@ extension LocalQuorum {
     public func kill(_ id: ServerID) async throws(ZooKeeperError) {
         guard let server = try member(id).server else { return }
         await server.kill()
-        board.change { $0.setDown(id) }
+        shared.change { $0.setDown(id) }
     }
 
     /// Kills all servers at once, as a power failure does, but what they have written to their disks stays.
@@ -33,7 +33,7 @@ extension LocalQuorum {
     /// Starts all servers that are down.
     /// - Throws: the ``restart(_:)`` error of the failed server with the lowest id, after all attempts have finished.
     public func restartAll() async throws(ZooKeeperError) {
-        let down = board.now.members.filter { $0.server == nil }.map(\.id)
+        let down = shared.now.members.filter { $0.server == nil }.map(\.id)
         let failures = await withTaskGroup(of: (ServerID, ZooKeeperError?).self) { group in
             for id in down {
                 group.addTask {
@@ -57,7 +57,7 @@ extension LocalQuorum {
     public func pause(_ id: ServerID) async throws(ZooKeeperError) {
         guard case .running(let server) = try member(id).phase else { return }
         await server.pause()
-        board.change { state in
+        shared.change { state in
             state.change(id) { member in
                 if case .running(let server) = member.phase { member.phase = .paused(server) }
             }
@@ -67,7 +67,7 @@ extension LocalQuorum {
     /// Resumes a paused server.
     public func resume(_ id: ServerID) throws(ZooKeeperError) {
         guard case .paused(let server) = try member(id).phase else { return }
-        board.change { state in
+        shared.change { state in
             state.change(id) { member in
                 if case .paused(let server) = member.phase { member.phase = .running(server) }
             }
@@ -97,9 +97,9 @@ extension LocalQuorum {
     ) async throws(ZooKeeperError) {
         for id in group.union(others ?? []).sorted() { _ = try member(id) }
         let others = others ?? Set(servers).subtracting(group)
-        board.change { state in
+        shared.change { state in
             for one in group {
-                for other in others where one != other { state.cuts.insert(LocalBoard.Cut(one, other)) }
+                for other in others where one != other { state.cuts.insert(LocalQuorumState.Cut(one, other)) }
             }
         }
         await applyCuts()
@@ -107,12 +107,12 @@ extension LocalQuorum {
 
     /// Removes all partitions. The servers reconnect automatically.
     public func heal() async {
-        board.change { $0.cuts = [] }
+        shared.change { $0.cuts = [] }
         await applyCuts()
     }
 
     private func applyCuts() async {
-        let state = board.now
+        let state = shared.now
         for member in state.members {
             let ports = state.severedPorts(of: member.id)
             switch member.phase {
@@ -127,7 +127,7 @@ extension LocalQuorum {
     /// and can reconnect immediately.
     public func cutClients(of id: ServerID? = nil) async throws(ZooKeeperError) {
         if let id { _ = try member(id) }
-        for member in board.now.members where id == nil || member.id == id {
+        for member in shared.now.members where id == nil || member.id == id {
             if case .running(let server) = member.phase { await server.cutClients() }
         }
     }
@@ -140,7 +140,7 @@ extension LocalQuorum {
     /// - Throws: `.sessionExpired` if no such global or local session exists, or `.cancelled`.
     public func expire(_ session: SessionID) async throws(ZooKeeperError) {
         while true {
-            let server = try await board.until { state -> ZooKeeperServer? in
+            let server = try await shared.until { state -> ZooKeeperServer? in
                 guard let leader = state.leader.flatMap(state.index(of:)),
                     case .running(let server) = state.members[leader].phase
                 else { return nil }
@@ -149,7 +149,7 @@ extension LocalQuorum {
             let answer = await server.expire(session)
             if answer == true { return }
             // It may be a local session, which only its own server knows.
-            for case .running(let other) in board.now.members.map(\.phase) where await other.expire(session) == true {
+            for case .running(let other) in shared.now.members.map(\.phase) where await other.expire(session) == true {
                 return
             }
             // A `nil` answer means that the server is no longer the leader, so try again.

@@ -36,7 +36,7 @@ extension LocalQuorum {
     /// - Throws: `.badArguments` if there is no such server, `.cancelled`.
     public func untilReadOnly(_ id: ServerID) async throws(ZooKeeperError) {
         _ = try member(id)
-        _ = try await board.until { state -> Bool? in
+        _ = try await shared.until { state -> Bool? in
             state.members.contains { $0.id == id && $0.role == .readOnly } ? true : nil
         }
     }

@@ -30,7 +30,7 @@ public final class LocalQuorum: Sendable {
     /// The maximum number of servers in a local quorum, including observers.
     public static let maximumServers = 99
 
-    let board: LocalBoard
+    let shared: LocalQuorumState
     private let ensemble: EnsembleConfiguration
     private let modes: Modes
     private let configure: @Sendable (inout ServerConfiguration) -> Void
@@ -103,7 +103,7 @@ public final class LocalQuorum: Sendable {
         } catch {
             throw ZooKeeperError(.badConfiguration, message: "\(error)")
         }
-        board = LocalBoard(members)
+        shared = LocalQuorumState(members)
         self.modes = modes
         self.configure = configure
         self.temporary = temporary
@@ -112,17 +112,17 @@ public final class LocalQuorum: Sendable {
     // MARK: Members and roles
 
     /// The connect string of all servers, whether they run or not.
-    public var connectString: String { board.now.members.map(\.connectString).joined(separator: ",") }
+    public var connectString: String { shared.now.members.map(\.connectString).joined(separator: ",") }
 
     /// The connect string of one server.
     /// - Throws: `.badArguments` if there is no such server.
     public func connectString(of id: ServerID) throws(ZooKeeperError) -> String { try member(id).connectString }
 
     /// The ids of all servers, observers last.
-    public var servers: [ServerID] { board.now.members.map(\.id) }
+    public var servers: [ServerID] { shared.now.members.map(\.id) }
 
     /// The ids of the running servers, including paused ones.
-    public var running: [ServerID] { board.now.members.filter { $0.server != nil }.map(\.id) }
+    public var running: [ServerID] { shared.now.members.filter { $0.server != nil }.map(\.id) }
 
     /// Whether a server serves clients at the moment.
     /// - Throws: `.badArguments` if there is no such server.
@@ -133,14 +133,14 @@ public final class LocalQuorum: Sendable {
     /// The current leader, or `nil` if there is none.
     ///
     /// A leader that is paused or partitioned can still be reported until another server has been elected.
-    public var leader: ServerID? { board.now.leader }
+    public var leader: ServerID? { shared.now.leader }
 
     /// Waits until there is a leader, and returns its id.
     ///
     /// - Parameter former: a leader to ignore, for example because it has just been paused.
     /// - Throws: `.cancelled`.
     public func untilLeader(otherThan former: ServerID? = nil) async throws(ZooKeeperError) -> ServerID {
-        try await board.until { state in
+        try await shared.until { state in
             guard let leader = state.leader, leader != former else { return nil }
             return leader
         }
@@ -153,8 +153,8 @@ public final class LocalQuorum: Sendable {
     ///   `.storageFailure` if too many servers have lost data for the ensemble to recover.
     public func untilServing() async throws(ZooKeeperError) {
         while true {
-            let seen = try await board.until { state throws(ZooKeeperError) -> LocalBoard.State? in
-                if let call = state.callForHelp { throw ZooKeeperError(.storageFailure, message: call.description) }
+            let seen = try await shared.until { state throws(ZooKeeperError) -> LocalQuorumState.State? in
+                if let call = state.recoveryFailure { throw ZooKeeperError(.storageFailure, message: call.description) }
                 let running = state.members.filter(\.isRunning)
                 let isReady = running.allSatisfy(\.serves) && running.count(where: \.leads) == 1
                 return isReady || running.isEmpty || running.contains { $0.role == nil } ? state : nil
@@ -168,7 +168,7 @@ public final class LocalQuorum: Sendable {
             }
             if epochs.count < 2 { return }
             // A server is still in an older epoch. Wait for it to notice the new leader.
-            _ = try await board.until { $0.serial != seen.serial ? true : nil }
+            _ = try await shared.until { $0.serial != seen.serial ? true : nil }
         }
     }
 
@@ -177,7 +177,7 @@ public final class LocalQuorum: Sendable {
     /// - Throws: `.badArguments` if there is no such server, `.cancelled`.
     public func untilNotServing(_ id: ServerID) async throws(ZooKeeperError) {
         _ = try member(id)
-        _ = try await board.until { state -> Bool? in
+        _ = try await shared.until { state -> Bool? in
             state.members.contains { $0.id == id && $0.serves } ? nil : true
         }
     }
@@ -185,22 +185,22 @@ public final class LocalQuorum: Sendable {
     /// Stops all servers in an orderly way, also those that are paused, and removes a temporary directory. May be called
     /// repeatedly. Not affected by cancellation.
     public func stop() async {
-        board.change { $0.isStopped = true }
+        shared.change { $0.isStopped = true }
         await withTaskGroup(of: Void.self) { group in
-            for member in board.now.members {
+            for member in shared.now.members {
                 guard let server = member.server else { continue }
                 group.addTask {
                     server.resume()
                     server.resumeDisk()
                     await server.stop()
-                    self.board.change { state in state.setDown(member.id) }
+                    self.shared.change { state in state.setDown(member.id) }
                 }
             }
         }
         // Wait for servers that are still starting, which will see `isStopped` and stop. A separate task shields the
         // wait from cancellation.
-        await Task { [board] in
-            _ = try? await board.until { state -> Bool? in
+        await Task { [shared] in
+            _ = try? await shared.until { state -> Bool? in
                 for case .starting in state.members.map(\.phase) { return nil }
                 return true
             }
@@ -212,36 +212,36 @@ public final class LocalQuorum: Sendable {
 
     /// Starts a server that is down.
     func launch(_ id: ServerID) async throws(ZooKeeperError) {
-        let (member, severed) = try board.change { state throws(ZooKeeperError) in
+        let (member, severed) = try shared.change { state throws(ZooKeeperError) in
             guard let index = state.index(of: id) else { throw LocalQuorum.unknown(id) }
             guard case .down = state.members[index].phase, !state.isStopped else {
                 throw ZooKeeperError(.badArguments, message: "server \(id) runs already, or the quorum was stopped")
             }
             state.members[index].phase = .starting
-            state.callForHelp = nil
+            state.recoveryFailure = nil
             state.members[index].role = ServingRole.none
             return (state.members[index], state.severedPorts(of: id))
         }
         do throws(ZooKeeperError) {
             var seams = Starter.Seams()
             seams.sockets = try Self.sockets(member)
-            seams.onRole = { [board] role in board.set(role, of: id) }
+            seams.onRole = { [shared] role in shared.set(role, of: id) }
             seams.severed = severed
             seams.isDataTemporary = temporary != nil
             let server = try await ZooKeeperServer.start(configuration(member), seams)
-            let isLate = board.change { state in
+            let isLate = shared.change { state in
                 state.change(id) { $0.phase = .running(server) }
                 return state.isStopped
             }
             if isLate {
                 await server.stop()
-                board.change { $0.setDown(id) }
+                shared.change { $0.setDown(id) }
                 throw ZooKeeperError(.cancelled, message: "the quorum was stopped")
             }
             // The partitions may have changed while the server was starting.
-            await server.sever(from: board.now.severedPorts(of: id))
+            await server.sever(from: shared.now.severedPorts(of: id))
         } catch {
-            board.change { $0.setDown(id) }
+            shared.change { $0.setDown(id) }
             throw error
         }
     }
@@ -267,9 +267,9 @@ public final class LocalQuorum: Sendable {
         modes.apply(to: &settings)
         configuration.ensemble = settings
         configure(&configuration)
-        configuration.onEvent = { [board, listener = configuration.onEvent] event in
+        configuration.onEvent = { [shared, listener = configuration.onEvent] event in
             listener?(event)
-            board.hear(event)
+            shared.record(event)
         }
         configuration.clientAddress = ServerConfiguration.loopback
         configuration.clientPort = Int(member.ports.clients.number)
@@ -279,7 +279,7 @@ public final class LocalQuorum: Sendable {
     }
 
     func member(_ id: ServerID) throws(ZooKeeperError) -> LocalMember {
-        let state = board.now
+        let state = shared.now
         guard let index = state.index(of: id) else { throw Self.unknown(id) }
         return state.members[index]
     }
@@ -289,7 +289,7 @@ public final class LocalQuorum: Sendable {
     }
 }
 
-extension LocalBoard.State {
+extension LocalQuorumState.State {
     mutating func change(_ id: ServerID, _ body: (inout LocalMember) -> Void) {
         if let index = index(of: id) { body(&members[index]) }
     }

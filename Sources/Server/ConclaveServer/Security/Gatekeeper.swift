@@ -43,7 +43,7 @@ struct Gatekeeper: Sendable {
         case .left: return nil
         case .failed(let error): throw error
         case .open(let socket, let engine):
-            let objection = port == .client ? hostObjection(to: engine, from: address) : nil
+            let objection = port == .client ? hostMismatch(to: engine, from: address) : nil
             if let error = revocation(of: engine) ?? objection {
                 socket.close()
                 throw error
@@ -51,14 +51,15 @@ struct Gatekeeper: Sendable {
             guard let engine, let path = engine.peerPath, let id = engine.peer?.identity(from: identityName) else {
                 return Admitted(socket: socket, tls: engine)
             }
-            let doubt = port == .admin ? doubt(about: path, engine, isSuper: id == superSubject, from: address) : nil
-            return Admitted(socket: socket, tls: engine, identity: doubt.map(Result.failure) ?? .success(id))
+            let identityError =
+                port == .admin ? identityError(about: path, engine, isSuper: id == superSubject, from: address) : nil
+            return Admitted(socket: socket, tls: engine, identity: identityError.map(Result.failure) ?? .success(id))
         }
     }
 
     /// Returns an error if a client's certificate must match its address and does not. For servers, ``PeerAdmission``
     /// instead checks the certificate against the claimed server id.
-    private func hostObjection(to engine: TLSEngine?, from address: String) -> SecurityError? {
+    private func hostMismatch(to engine: TLSEngine?, from address: String) -> SecurityError? {
         guard verifiesClientHosts, let engine, let leaf = engine.peer, !engine.isPeer(at: address) else { return nil }
         return SecurityError("its certificate is for \(leaf.names) (ssl.clientHostnameVerification)")
     }
@@ -68,10 +69,10 @@ struct Gatekeeper: Sendable {
     ///
     /// The super user's certificate may come from a CA that is trusted only for servers, because servers have full
     /// access anyway.
-    private func doubt(
+    private func identityError(
         about path: CertificatePath, _ engine: TLSEngine, isSuper: Bool, from address: String
     ) -> SecurityError? {
-        if let objection = hostObjection(to: engine, from: address) { return objection }
+        if let objection = hostMismatch(to: engine, from: address) { return objection }
         let context = clients?.context
         if case .failure(let refusal) = context?.trust.verify(path, as: .client) {
             if case .foreign = refusal.reason, isSuper { return nil }

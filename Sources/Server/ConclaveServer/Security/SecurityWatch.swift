@@ -17,7 +17,7 @@ final class SecurityWatch {
     private let log: ServerLog
     private var unusedLists: [String]
     /// The next scheduled check of the password files, or `nil` while a check is running.
-    private var nextLook: (timer: TimerToken, passwords: PasswordReload)?
+    private var nextPoll: (timer: TimerToken, passwords: PasswordReload)?
     /// The callbacks for reloaded stores and passwords, or `nil` after ``stop()``.
     private var handlers: (newLists: () -> Void, newPasswords: (Passwords) -> Void)?
 
@@ -39,9 +39,9 @@ final class SecurityWatch {
     func stop() { handlers = nil }
 
     /// Checks all files now, including stores for which automatic reloading is disabled.
-    func lookNow() {
+    func pollNow() {
         for index in certificates.indices { refresh(index) }
-        guard let (timer, passwords) = nextLook else { return }
+        guard let (timer, passwords) = nextPoll else { return }
         loop.cancel(timer)
         watch(passwords, after: 0)
     }
@@ -90,7 +90,7 @@ final class SecurityWatch {
 
     private func watch(_ passwords: PasswordReload, after milliseconds: Int64) {
         let timer = later(milliseconds) { watch in
-            watch.nextLook = nil
+            watch.nextPoll = nil
             let (loop, confined) = (watch.loop, LoopConfined(watch, on: watch.loop))
             do {
                 // Read the files on another thread, so that a stalled disk cannot block the event loop.
@@ -103,7 +103,7 @@ final class SecurityWatch {
                 watch.changed(passwords, .failed("\(error)"))
             }
         }
-        nextLook = (timer, passwords)
+        nextPoll = (timer, passwords)
     }
 
     private func changed(_ passwords: PasswordReload, _ change: PasswordReload.Change) {

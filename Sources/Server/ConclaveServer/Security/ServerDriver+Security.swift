@@ -10,11 +10,11 @@ import ConclaveTransport
 /// Handles clients' TLS handshakes and Kerberos logins, certificate revocation, and the audit log.
 extension ServerDriver {
     /// The four-letter words that reveal sessions, paths, addresses or settings, or that reset statistics.
-    private static let tellingWords: Set<String> = [
+    private static let sensitiveWords: Set<String> = [
         "dump", "cons", "stat", "wchc", "wchp", "envi", "conf", "srst", "crst",
     ]
     /// How long shutdown waits for the audit log to be flushed.
-    private static let auditPatienceMilliseconds: Int64 = 5_000
+    private static let auditFlushTimeoutMilliseconds: Int64 = 5_000
 
     func watchSecurity() {
         securityWatch.start(security.passwordReload) { [unowned self] in
@@ -35,7 +35,7 @@ extension ServerDriver {
     }
 
     /// Runs a client's TLS handshake. The state machine learns of the connection only after the handshake succeeds.
-    func shakeHands(_ socket: Socket, _ peer: SocketAddress?, _ address: String, allowsPlain: Bool) {
+    func startHandshake(_ socket: Socket, _ peer: SocketAddress?, _ address: String, allowsPlain: Bool) {
         guard let source = security.clients else { preconditionFailure("a port for TLS was opened without a key") }
         handshakes.accept(socket, source.context, allowsPlain: allowsPlain) { [self] outcome in
             guard let admitted = admit(outcome, at: .client, from: address) else { return limits.closed(from: address) }
@@ -60,7 +60,7 @@ extension ServerDriver {
 
     func refused(_ refusal: AccessRefusal) {
         replica.handle(.refused(refusal), at: moment)
-        comeBack()
+        scheduleTurn()
     }
 
     /// Hands a client's token to the Kerberos library.
@@ -79,7 +79,7 @@ extension ServerDriver {
 
     /// Returns the refusal to send if this peer may not use the four-letter word, or `nil` if it may.
     static func refusal(of word: String, from peer: SocketAddress?, _ settings: SecuritySettings) -> String? {
-        guard settings.tellsOnlyLoopback ?? !settings.requiredSchemes.isEmpty, tellingWords.contains(word),
+        guard settings.restrictsWordsToLoopback ?? !settings.requiredSchemes.isEmpty, sensitiveWords.contains(word),
             peer?.isLoopback != true
         else { return nil }
         return "\(word) is answered only on the server's own machine (conclave.wordsFrom).\n"
@@ -96,7 +96,9 @@ extension ServerDriver {
         guard let audit else { return end() }
         writeAudit(AuditEntry("serverStop", .invoked))
         audit.finish()
-        loop.schedule(at: loop.now.advanced(byMilliseconds: Self.auditPatienceMilliseconds)) { audit.isDone.fire(()) }
+        loop.schedule(at: loop.now.advanced(byMilliseconds: Self.auditFlushTimeoutMilliseconds)) {
+            audit.isDone.fire(())
+        }
         audit.isDone.observe { [loop] in loop.submit(end) }
     }
 }

@@ -57,7 +57,7 @@ struct OpenedData {
                 let empty = loader
                 found = try store.recover(member: id.rawValue, into: &loader)
                 if ensemble.configuration.voters.count > 1, configuration.createsDatabase,
-                    wasOnlyTried(found, loader.tree)
+                    isUnusedStandalone(found, loader.tree)
                 {
                     try store.giveUpHistory()
                     loader = empty
@@ -128,7 +128,7 @@ struct OpenedData {
     /// Returns whether the server has only run standalone and never stored a user's node. Such data can be discarded.
     /// Otherwise servers that were each tried out alone would have conflicting histories and could not form an
     /// ensemble.
-    private static func wasOnlyTried(_ found: MemberData, _ tree: DataTree) -> Bool {
+    private static func isUnusedStandalone(_ found: MemberData, _ tree: DataTree) -> Bool {
         let wasAlone = found.lineage.record.map { $0.company == .alone } ?? (tree.lastProcessed > .zero)
         guard wasAlone, found.soundness == .whole, found.epochs.current == 0, tree.lastProcessed.epoch == 0 else {
             return false

@@ -21,7 +21,7 @@ final class StorageWorker: Sendable {
     private let log = BlockingQueue<StorageRequest>(limit: 64)
     private let backgroundJobs = BlockingQueue<StorageRequest>(limit: 64)
     private let gate: FaultGate
-    private let room: SnapshotRoom
+    private let room: SnapshotSpaceCheck
     private let report: @Sendable (Report) -> Void
     private let threads = Mutex<[ThreadHandle]>([])
     /// The check for snapshot space briefly claims that space and some descriptors. This lock keeps the log from
@@ -33,7 +33,7 @@ final class StorageWorker: Sendable {
 
     /// Starts the threads.
     init(
-        _ performer: StoragePerformer<FileDisk>, room: SnapshotRoom, gate: FaultGate,
+        _ performer: StoragePerformer<FileDisk>, room: SnapshotSpaceCheck, gate: FaultGate,
         report: @escaping @Sendable (Report) -> Void
     ) throws(SystemError) {
         self.gate = gate

@@ -29,7 +29,7 @@ struct DataDirectory: Sendable {
     func snapshotPath(_ name: String) -> String { PathText.join(snapshots, name) }
     func logPath(_ zxid: Zxid) -> String { PathText.join(logs, FileName.log(zxid)) }
     var confirmedPath: String { PathText.join(logs, FileName.confirmed) }
-    var mendingPath: String { PathText.join(logs, FileName.mending) }
+    var repairCopyPath: String { PathText.join(logs, FileName.mending) }
 
     /// The name for the next numbered folder in `conclave.replaced`.
     func nextReplacedNumber<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) -> Int {
@@ -85,6 +85,6 @@ struct DataDirectory: Sendable {
         where name.hasPrefix("snapshot.") && name.hasSuffix(FileName.temporarySuffix) {
             try volume.remove(PathText.join(snapshots, name))
         }
-        if try volume.exists(mendingPath) { try volume.remove(mendingPath) }
+        if try volume.exists(repairCopyPath) { try volume.remove(repairCopyPath) }
     }
 }

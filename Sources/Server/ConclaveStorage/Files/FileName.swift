@@ -50,7 +50,7 @@ package enum FileName {
     package static func snapshot(_ zxid: Zxid) -> String { "snapshot." + hexadecimal(zxid) }
 
     /// Returns whether `name` is a log, a snapshot, an epoch file, the confirmed mark or the member record.
-    static func isOfStore(_ name: String) -> Bool {
+    static func isStoreFile(_ name: String) -> Bool {
         logZxid(name) != nil || snapshot(name) != nil
             || [acceptedEpoch, currentEpoch, currentEpoch + temporarySuffix, confirmed, member].contains(name)
     }

@@ -16,14 +16,14 @@ import ConclaveCore
 /// ```
 struct MemberRecord: Equatable, Sendable {
     private static let magic: Int64 = 0x434E_434C_4D4D_4252
-    private static let byteCount = 48 + 12 * EpochJoints.limit
+    private static let byteCount = 48 + 12 * EpochBoundaries.limit
 
     var server: Int64
     var accepted: Int64
     /// The values that the `currentEpoch` file may hold. The range covers the old and the new epoch while that file is
     /// being replaced.
     var current: ClosedRange<Int64>
-    var joints = EpochJoints()
+    var epochBoundaries = EpochBoundaries()
 
     /// Returns whether the values in the epoch files are consistent with this record.
     func allows(_ epochs: StoredEpochs) -> Bool {
@@ -36,7 +36,7 @@ struct MemberRecord: Equatable, Sendable {
     /// Updates the record before `epoch` becomes the current epoch. `last` is the newest logged transaction.
     mutating func expect(_ epoch: Int64, after last: Zxid) {
         current = min(current.lowerBound, epoch)...max(current.upperBound, epoch)
-        if last.rawValue <= epoch << 32 { joints.expect(UInt32(truncatingIfNeeded: epoch), after: last) }
+        if last.rawValue <= epoch << 32 { epochBoundaries.expect(UInt32(truncatingIfNeeded: epoch), after: last) }
     }
 
     /// Stores the record durably. An existing record is overwritten in place, which needs no free space.
@@ -60,14 +60,14 @@ struct MemberRecord: Equatable, Sendable {
         guard try reader.readInt64() == magic, try reader.readInt32() == 1 else { return nil }
         let (server, accepted) = (try reader.readInt64(), try reader.readInt64())
         let (least, most) = (try reader.readInt64(), try reader.readInt64())
-        var joints = EpochJoints()
-        for _ in 0..<EpochJoints.limit {
+        var epochBoundaries = EpochBoundaries()
+        for _ in 0..<EpochBoundaries.limit {
             let (epoch, before) = (UInt32(bitPattern: try reader.readInt32()), Zxid(rawValue: try reader.readInt64()))
-            if epoch > 0 { joints.add(.init(epoch: epoch, before: before)) }
+            if epoch > 0 { epochBoundaries.add(.init(epoch: epoch, before: before)) }
         }
         let sum = Adler32.checksum(bytes.span.extracting(0..<reader.offset))
         guard UInt32(bitPattern: try reader.readInt32()) == sum, least <= most else { return nil }
-        return MemberRecord(server: server, accepted: accepted, current: least...most, joints: joints)
+        return MemberRecord(server: server, accepted: accepted, current: least...most, epochBoundaries: epochBoundaries)
     }
 
     func write<D: Disk>(in folder: String, syncs: Bool, _ volume: inout Volume<D>) throws(StorageError) {
@@ -83,9 +83,9 @@ struct MemberRecord: Equatable, Sendable {
         writer.writeInt64(Self.magic)
         writer.writeInt32(1)
         for number in [server, accepted, current.lowerBound, current.upperBound] { writer.writeInt64(number) }
-        for joint in joints.all {
-            writer.writeInt32(Int32(bitPattern: joint.epoch))
-            writer.writeInt64(joint.before.rawValue)
+        for boundary in epochBoundaries.all {
+            writer.writeInt32(Int32(bitPattern: boundary.epoch))
+            writer.writeInt64(boundary.before.rawValue)
         }
         writer.writeRaw([UInt8](repeating: 0, count: Self.byteCount - 4 - writer.count))
         writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
@@ -95,22 +95,24 @@ struct MemberRecord: Equatable, Sendable {
 
 /// For each recent epoch, the zxid that precedes its first transaction. Zxids alone cannot reveal a gap between two
 /// epochs, because any transaction may be the last of its epoch.
-struct EpochJoints: Equatable, Sendable {
-    struct Joint: Equatable, Sendable {
+struct EpochBoundaries: Equatable, Sendable {
+    struct Boundary: Equatable, Sendable {
         let epoch: UInt32
         let before: Zxid
     }
 
     static let limit = 32
-    private(set) var all: [Joint] = []
+    private(set) var all: [Boundary] = []
 
-    mutating func add(_ joint: Joint) { all = all.filter { $0.epoch != joint.epoch }.suffix(Self.limit - 1) + [joint] }
+    mutating func add(_ boundary: Boundary) {
+        all = all.filter { $0.epoch != boundary.epoch }.suffix(Self.limit - 1) + [boundary]
+    }
 
     /// Adds the boundary of an epoch that has no transaction yet. Earlier epochs without transactions are dropped, so
     /// that a series of elections does not evict the boundaries that occur in the log.
     mutating func expect(_ epoch: UInt32, after last: Zxid) {
         all.removeAll { $0.epoch > last.epoch }
-        add(Joint(epoch: epoch, before: last))
+        add(Boundary(epoch: epoch, before: last))
     }
 
     /// Returns the zxid that directly precedes `zxid`, or `nil` if it is unknown.

@@ -38,10 +38,10 @@ extension Store {
         let files = try directory.logFiles(&volume)
         var holes: [LogHole] = []
         for index in (files.lastIndex { $0.rawValue <= base.rawValue &+ 1 } ?? 0)..<files.count {
-            guard let survey = try survey(files[index], wanted: []) else { return [] }
-            for gap in survey.gaps {
+            guard let scan = try scanLog(files[index], wanted: []) else { return [] }
+            for gap in scan.gaps {
                 let next = gap.before ?? files.dropFirst(index + 1).first
-                let last = if let next { joints.predecessor(of: next) } else { confirmed }
+                let last = if let next { epochBoundaries.predecessor(of: next) } else { confirmed }
                 guard let zxids = zxids(in: gap, of: files[index], through: last) else { continue }
                 holes.append(LogHole(file: files[index], bytes: gap.bytes, zxids: zxids))
                 guard holes.reduce(0, { $0 + $1.byteCount }) <= Limits.repairedBytes.value else { return [] }
@@ -51,24 +51,24 @@ extension Store {
     }
 
     /// Returns the zxids of the transactions that the gap held, or `nil` if they cannot be determined.
-    private func zxids(in gap: LogSurvey.Gap, of file: Zxid, through last: Zxid?) -> [Zxid]? {
+    private func zxids(in gap: CorruptLogScan.Gap, of file: Zxid, through last: Zxid?) -> [Zxid]? {
         if gap.before == file { return [] }
         let most = gap.bytes.count / (LogFormat.entryHeaderBytes + LogFormat.minimumTransactionBytes)
         var (found, next) = ([Zxid](), last)
         while let zxid = next, zxid >= file, zxid > gap.after ?? .zero, found.count < most {
             found.append(zxid)
-            next = joints.predecessor(of: zxid)
+            next = epochBoundaries.predecessor(of: zxid)
             if gap.after == nil ? zxid == file : next == gap.after { return found.reversed() }
         }
         return nil
     }
 
-    private mutating func survey(_ name: Zxid, wanted: Set<Zxid>) throws(StorageError) -> LogSurvey? {
+    private mutating func scanLog(_ name: Zxid, wanted: Set<Zxid>) throws(StorageError) -> CorruptLogScan? {
         let path = directory.logPath(name)
         let file = try volume.open(path)
         defer { volume.close(file) }
         var reader = try LogFileReader(file, path: path, limit: options.maximumEntryBytes, &volume)
-        return try LogSurvey.read(&reader, wanted: wanted, &volume)
+        return try CorruptLogScan.read(&reader, wanted: wanted, &volume)
     }
 
     /// Returns the raw log entries for those `zxids` that are intact on this server, up to the size of one repair
@@ -80,7 +80,7 @@ extension Store {
             var found: [RepairMessage.Entry] = []
             var room = RepairMessage.entryBytes
             for name in Set(wanted.compactMap { zxid in files.last { $0 <= zxid } }).sorted() {
-                let places = try survey(name, wanted: wanted)?.places ?? [:]
+                let places = try scanLog(name, wanted: wanted)?.places ?? [:]
                 let file = try volume.open(directory.logPath(name))
                 defer { volume.close(file) }
                 for (zxid, place) in places.sorted(by: { $0.key < $1.key }) where place.count <= room {
@@ -104,7 +104,7 @@ extension Store {
             guard case .damaged(let server) = state else { throw StorageError(.misuse, "nothing is damaged") }
             for file in Set(holes.map(\.file)).sorted() {
                 let patches = holes.filter { $0.file == file }.compactMap { $0.patch(of: entries) }
-                if !patches.isEmpty { try mend(file, with: patches) }
+                if !patches.isEmpty { try repair(file, with: patches) }
             }
             return try examine(server, into: &target)
         } catch { throw fail(error) }
@@ -112,14 +112,14 @@ extension Store {
 
     /// Replaces the log with a repaired copy. If the log were patched in place and the sync failed, it would look
     /// intact only until the next power failure.
-    private mutating func mend(_ name: Zxid, with patches: [LogHole.Patch]) throws(StorageError) {
+    private mutating func repair(_ name: Zxid, with patches: [LogHole.Patch]) throws(StorageError) {
         let log = try volume.open(directory.logPath(name))
         defer { volume.close(log) }
-        let copy = try volume.copy(log, through: try volume.size(of: log), to: directory.mendingPath)
+        let copy = try volume.copy(log, through: try volume.size(of: log), to: directory.repairCopyPath)
         defer { volume.close(copy) }
         for (offset, bytes) in patches { try volume.write(copy, bytes.span, at: offset) }
         try volume.synchronize(copy)
-        try volume.rename(directory.mendingPath, to: directory.logPath(name))
+        try volume.rename(directory.repairCopyPath, to: directory.logPath(name))
         try volume.synchronizeDirectory(directory.logs)
     }
 }

@@ -49,7 +49,7 @@ extension Store {
     mutating func examine(_ server: Int64, into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
         var data = MemberData()
         let untouched = target
-        (member, borrower, newestSnapshot, unreadable) = (nil, nil, nil, nil)
+        (member, pendingOwner, newestSnapshot, unreadable) = (nil, nil, nil, nil)
         do throws(StorageError) {
             try readMember(server)
             data.recovered = try load(into: &target)
@@ -65,9 +65,9 @@ extension Store {
         let current = data.epochs.current
         // Files copied from another server keep that server as their owner until this server adopts an epoch.
         let owner = data.epochs.accepted == 0 ? server : member?.server ?? server
-        if owner != server { borrower = server }
+        if owner != server { pendingOwner = server }
         let record = MemberRecord(
-            server: owner, accepted: data.epochs.accepted, current: current...current, joints: joints)
+            server: owner, accepted: data.epochs.accepted, current: current...current, epochBoundaries: epochBoundaries)
         for folder in directory.folders { try record.store(in: folder, &volume) }
         member = record
         isHealing = try stage() != nil
@@ -83,7 +83,7 @@ extension Store {
         return data
     }
 
-    var joints: EpochJoints { member?.joints ?? EpochJoints() }
+    var epochBoundaries: EpochBoundaries { member?.epochBoundaries ?? EpochBoundaries() }
 
     /// Checks the files against the member record. This must run before recovery recreates any missing file.
     private mutating func readMember(_ server: Int64) throws(StorageError) {
@@ -122,8 +122,8 @@ extension Store {
     }
 
     /// Records this server as the owner of files that were copied from another server.
-    mutating func takeOver() throws(StorageError) {
-        guard let server = borrower.take() else { return }
+    mutating func takeOwnership() throws(StorageError) {
+        guard let server = pendingOwner.take() else { return }
         member?.server = server
         for folder in directory.folders { try volume.publish(member?.bytes ?? [], as: FileName.member, in: folder) }
     }
@@ -169,7 +169,7 @@ extension Store {
     /// Deletes the files that an earlier healing set aside, so that only the most recent corrupt files are kept.
     private mutating func clearAside() throws(StorageError) {
         for folder in directory.folders.map(DataDirectory.aside) where try volume.exists(folder) {
-            for name in try volume.list(folder) where FileName.isOfStore(name) {
+            for name in try volume.list(folder) where FileName.isStoreFile(name) {
                 try volume.remove(PathText.join(folder, name))
             }
             try volume.synchronizeDirectory(folder)
@@ -177,18 +177,18 @@ extension Store {
     }
 
     private mutating func moveAside() throws(StorageError) {
-        try moveAside(keepsEarlier: false, FileName.isOfStore)
+        try moveAside(keepsEarlier: false, FileName.isStoreFile)
         try write(.fetching)
     }
 
     /// Moves the selected files to `conclave.damaged`.
     ///
     /// - Parameter keepsEarlier: whether a file of the same name that is already there must not be overwritten.
-    mutating func moveAside(keepsEarlier: Bool = true, _ isMeant: (String) -> Bool) throws(StorageError) {
+    mutating func moveAside(keepsEarlier: Bool = true, _ isSelected: (String) -> Bool) throws(StorageError) {
         for folder in directory.folders {
             let aside = DataDirectory.aside(folder)
             try volume.createDurableDirectory(aside)
-            for name in try volume.list(folder) where isMeant(name) {
+            for name in try volume.list(folder) where isSelected(name) {
                 let target = keepsEarlier ? try volume.unusedPath(for: name, in: aside) : PathText.join(aside, name)
                 try volume.rename(PathText.join(folder, name), to: target)
             }

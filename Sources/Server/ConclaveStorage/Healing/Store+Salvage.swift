@@ -7,7 +7,7 @@ extension Store {
         throws(StorageError) -> MemberData
     {
         var data = found
-        if found.soundness.isDamaged { try cutBeforeDamage() }
+        if found.soundness.isDamaged { try truncateBeforeDamage() }
         try endHealing()
         if found.recovered.isBlank {
             letGo()
@@ -21,9 +21,9 @@ extension Store {
         return data
     }
 
-    mutating func cutBeforeDamage(writesEpochs: Bool = true) throws(StorageError) {
+    mutating func truncateBeforeDamage(writesEpochs: Bool = true) throws(StorageError) {
         let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
-        let (base, end) = try wholeBeginning(snapshots, logs)
+        let (base, end) = try intactPrefix(snapshots, logs)
         // Accept the highest epoch that any file mentions, so that no epoch is used twice.
         var accepted = (snapshots.map(\.zxid) + logs + [end]).map { Int64($0.epoch) }.max() ?? 0
         accepted = max(accepted, member?.accepted ?? 0, (try? readEpoch(FileName.acceptedEpoch)) ?? 0)
@@ -43,7 +43,7 @@ extension Store {
     }
 
     /// Returns the newest intact snapshot and the last zxid that can be replayed on top of it.
-    private mutating func wholeBeginning(_ snapshots: [SnapshotName], _ logs: [Zxid]) throws(StorageError)
+    private mutating func intactPrefix(_ snapshots: [SnapshotName], _ logs: [Zxid]) throws(StorageError)
         -> (base: SnapshotName?, end: Zxid)
     {
         var (nothing, recovered) = (NoTarget(), Recovered())
@@ -51,7 +51,7 @@ extension Store {
         if let unreadable { throw unreadable }
         guard let base else { return (nil, .zero) }
         var replay = LogReplay<D>(directory, files: logs, base: base.zxid, limit: options.maximumEntryBytes)
-        replay.joints = joints
+        replay.epochBoundaries = epochBoundaries
         do throws(StorageError) {
             try replay.run(confirmed: nil, &volume) { _ in }
         } catch {

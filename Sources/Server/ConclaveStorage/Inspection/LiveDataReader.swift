@@ -114,7 +114,7 @@ package struct LiveDataReader<D: Disk> {
                 if transaction.header.zxid == last.successor { damage = nil }
                 bookmark = .init(file: name, zxid: transaction.header.zxid, offset: offset)
                 return transaction
-            case .damage(let found): try judge(found, in: name, last: last)
+            case .damage(let found): try classify(found, in: name, last: last)
             case .cleanEnd, nil: break
             }
             if let file = files.removeValue(forKey: name) { volume.close(file) }
@@ -168,10 +168,10 @@ package struct LiveDataReader<D: Disk> {
 
     /// Records corruption only if a second read confirms it. An entry that the server is still writing looks corrupt
     /// too, so the entry is read again after the rest of the file has been inspected.
-    private mutating func judge(_ found: LogDamage, in name: Zxid, last: Zxid) throws(StorageError) {
+    private mutating func classify(_ found: LogDamage, in name: Zxid, last: Zxid) throws(StorageError) {
         guard let reader else { return }
         var inspector = TailInspector(reader, limit: Limits.entry.value, last: last)
-        guard case .corrupt(let error) = try inspector.judge(found, confirmed: synced, &volume) else { return }
+        guard case .corrupt(let error) = try inspector.classify(found, confirmed: synced, &volume) else { return }
         var again = try makeReader(reader.window.file, name)
         again.resume(at: found.offset)
         if case .damage(found) = try again.next(&volume) { damage = error }

@@ -59,7 +59,7 @@ package enum StoredFile {
             case .cleanEnd: return report(.clean, reader)
             case .damage(let damage):
                 var inspector = TailInspector(reader, limit: limit, last: last ?? .zero)
-                switch try inspector.judge(damage, confirmed: nil, &volume) {
+                switch try inspector.classify(damage, confirmed: nil, &volume) {
                 case .torn(let tail): return report(.torn(tail), reader)
                 case .corrupt(let error): return report(.corrupt(error), reader)
                 }

@@ -128,6 +128,6 @@ package struct PendingDecisions<D: Disk> {
     private mutating func historyFiles(in folder: String) throws(StorageError) -> [String] {
         guard try volume.exists(folder) else { return [] }
         let records = [FileName.history, FileName.committed, FileName.healing]
-        return try volume.list(folder).filter { FileName.isOfStore($0) || records.contains($0) }.sorted()
+        return try volume.list(folder).filter { FileName.isStoreFile($0) || records.contains($0) }.sorted()
     }
 }

@@ -112,7 +112,7 @@ extension Store {
             try volume.synchronizeDirectory(kept(folder))
             try volume.synchronizeDirectory(folder)
         }
-        try record(syncs: true) { $0.joints = EpochJoints() }
+        try record(syncs: true) { $0.epochBoundaries = EpochBoundaries() }
         try CommittedMark.write(.zero, in: directory.logs, &volume)
         (newestSnapshot, verified, lastZxid) = (nil, [], .zero)
     }
@@ -124,7 +124,7 @@ extension Store {
             try keepEverything()
             letGo()
             for folder in directory.folders {
-                for name in try volume.list(folder) where FileName.isOfStore(name) || name == FileName.history {
+                for name in try volume.list(folder) where FileName.isStoreFile(name) || name == FileName.history {
                     try volume.remove(PathText.join(folder, name))
                 }
                 try volume.synchronizeDirectory(folder)

@@ -65,13 +65,13 @@ extension Store {
         let untouched = try Decision.acceptLoss.isPending(in: directory, &volume) ? target : nil
         do throws(StorageError) {
             if let found = data.lineage.record, try !directory.snapshotFiles(&volume).isEmpty {
-                try refuseToStandAlone(on: found)
+                try checkMayRunStandalone(on: found)
             }
             data.recovered = try load(into: &target)
             return false
         } catch {
             guard let untouched, error.isDamage else { throw error }
-            try cutBeforeDamage(writesEpochs: try volume.exists(directory.snapshotPath(FileName.currentEpoch)))
+            try truncateBeforeDamage(writesEpochs: try volume.exists(directory.snapshotPath(FileName.currentEpoch)))
             target = untouched
             data.recovered = try load(into: &target)
             data.recovered.warnings.append("the operator has accepted a loss: the history now ends at \(lastZxid)")
@@ -79,11 +79,11 @@ extension Store {
         }
     }
 
-    private mutating func refuseToStandAlone(on record: HistoryRecord) throws(StorageError) {
+    private mutating func checkMayRunStandalone(on record: HistoryRecord) throws(StorageError) {
         if record.company == .ensemble, try volume.exists(directory.snapshotPath(FileName.currentEpoch)),
             (try? readEpoch(FileName.currentEpoch)) != 0
         {
-            throw lostList
+            throw missingVotersError
         }
         if record.company == .alone, try !volume.exists(directory.confirmedPath),
             try directory.logFiles(&volume).isEmpty
@@ -102,10 +102,10 @@ extension Store {
         // A server that was restored from a backup has an empty `met` list and may vote alone.
         guard let record = data.lineage.record, record.company == .ensemble, record.met != [], data.epochs.current > 0
         else { return }
-        throw lostList
+        throw missingVotersError
     }
 
-    private var lostList: StorageError {
+    private var missingVotersError: StorageError {
         StorageError(
             .layout, file: directory.snapshots,
             "these are the files of a member of an ensemble, and the configuration lists no other voter",

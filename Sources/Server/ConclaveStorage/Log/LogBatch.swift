@@ -17,7 +17,7 @@ package struct LogBatch: Sendable {
     /// The first zxid that did not directly follow its predecessor. The store rejects a batch with such a gap.
     private var firstGap: Zxid?
     /// The epoch changes between transactions of this batch.
-    private(set) var joints: [EpochJoints.Joint] = []
+    private(set) var epochBoundaries: [EpochBoundaries.Boundary] = []
 
     package init() {}
 
@@ -78,7 +78,7 @@ package struct LogBatch: Sendable {
         } else if firstGap == nil, !lastZxid.isFollowed(by: zxid) {
             firstGap = zxid
         } else if zxid.counter == 1, firstGap == nil {
-            joints.append(.init(epoch: zxid.epoch, before: lastZxid))
+            epochBoundaries.append(.init(epoch: zxid.epoch, before: lastZxid))
         }
         lastZxid = zxid
         count += 1

@@ -131,7 +131,7 @@ struct LogFileReader<D: Disk> {
             guard try readHeader(&volume) == nil else { return nil }
             offset = Int64(LogFormat.headerBytes)
         }
-        while let (zxid, end) = try glance(&volume), zxid <= last {
+        while let (zxid, end) = try peekEntry(&volume), zxid <= last {
             // An entry that is a duplicate or reuses a zxid comes later in the file but is not newer, so ignore it.
             if newest.map({ zxid > $0.zxid }) ?? true { newest = (offset, zxid) }
             offset = end
@@ -143,7 +143,7 @@ struct LogFileReader<D: Disk> {
     }
 
     /// Returns the next entry's zxid and end offset without verifying its checksum, or `nil` if there is no entry.
-    private mutating func glance(_ volume: inout Volume<D>) throws(StorageError) -> (zxid: Zxid, end: Int64)? {
+    private mutating func peekEntry(_ volume: inout Volume<D>) throws(StorageError) -> (zxid: Zxid, end: Int64)? {
         let headerBytes = LogFormat.entryHeaderBytes
         guard let header = try window.load(offset, headerBytes, &volume) else { return nil }
         let length = Int(LogFormat.entryHeader(window.buffer.span.extracting(header)).length)
@@ -157,7 +157,7 @@ struct LogFileReader<D: Disk> {
 
     /// Returns the zxid and byte range of the entry at `offset` if it is intact. Most other offsets are rejected
     /// cheaply, from the header alone.
-    mutating func wholeEntry(at offset: Int64, _ volume: inout Volume<D>) throws(StorageError) -> (Zxid, Range<Int64>)?
+    mutating func intactEntry(at offset: Int64, _ volume: inout Volume<D>) throws(StorageError) -> (Zxid, Range<Int64>)?
     {
         guard let header = try window.load(offset, LogFormat.entryHeaderBytes, &volume) else { return nil }
         let (checksum, length) = LogFormat.entryHeader(window.buffer.span.extracting(header))

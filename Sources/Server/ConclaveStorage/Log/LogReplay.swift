@@ -28,7 +28,7 @@ struct LogReplay<D: Disk> {
     /// The time of the snapshot's last transaction, if it was among the entries that were skipped.
     private(set) var baseTime: WallTime?
     private var recent = RecentEntries()
-    var joints = EpochJoints()
+    var epochBoundaries = EpochBoundaries()
     /// The byte ranges of the entries after the ``ConfirmedMark``, which may never have been synced.
     private(set) var unconfirmed: [(file: Zxid, range: Range<Int64>)] = []
 
@@ -90,7 +90,7 @@ struct LogReplay<D: Disk> {
             if recent.contains(zxid, checksum: reader.checksum) {
                 repeated += 1
             } else {
-                try arrive(at: zxid, in: reader.path, named: name, at: offset, checksum: reader.checksum)
+                try advance(at: zxid, in: reader.path, named: name, at: offset, checksum: reader.checksum)
             }
             if zxid == base { baseTime = try reader.time(ofEntryAt: offset, &volume) }
             offset = reader.offset
@@ -114,7 +114,7 @@ struct LogReplay<D: Disk> {
                         continue
                     }
                 }
-                try arrive(at: zxid, in: reader.path, named: name, at: offset, checksum: reader.checksum)
+                try advance(at: zxid, in: reader.path, named: name, at: offset, checksum: reader.checksum)
                 replayed += 1
                 if zxid > confirmed ?? .zero { note(offset..<reader.offset, in: name) }
                 visit([transaction])
@@ -148,7 +148,7 @@ struct LogReplay<D: Disk> {
         }
     }
 
-    private mutating func arrive(
+    private mutating func advance(
         at zxid: Zxid, in path: String, named name: Zxid, at offset: Int64, checksum: UInt32
     ) throws(StorageError) {
         let place = max(offset, Int64(LogFormat.headerBytes))
@@ -178,7 +178,7 @@ struct LogReplay<D: Disk> {
                 "transaction \(zxid) is out of order: it follows \(last), which is later")
         }
         guard zxid > base else { return }
-        if joints.separates(end, from: zxid) {
+        if epochBoundaries.separates(end, from: zxid) {
             throw StorageError(
                 .gap, file: path, offset: offset,
                 "transactions are missing between \(end) and \(zxid): a log or a snapshot is missing or truncated")
@@ -202,7 +202,7 @@ struct LogReplay<D: Disk> {
     ) throws(StorageError) {
         var inspector = TailInspector(reader, limit: limit, last: end)
         guard let following else {
-            switch try inspector.judge(damage, confirmed: confirmed, &volume) {
+            switch try inspector.classify(damage, confirmed: confirmed, &volume) {
             case .torn(let tail): torn = tail
             case .corrupt(let error): throw error
             }
@@ -210,10 +210,12 @@ struct LogReplay<D: Disk> {
         }
         // The server that wrote the next log may have treated this point as the end. If the next log continues with the
         // next zxid, nothing is missing. If it begins a new epoch, the bad entry must look like a torn write.
-        let goesOn = following.rawValue == end.rawValue &+ 1
-        var isPassable = goesOn
-        if !goesOn, end.isFollowed(by: following) { isPassable = try inspector.isTornWithoutMark(damage, &volume) }
-        guard isPassable else {
+        let isConsecutive = following.rawValue == end.rawValue &+ 1
+        var isSkippable = isConsecutive
+        if !isConsecutive, end.isFollowed(by: following) {
+            isSkippable = try inspector.isTornWithoutMark(damage, &volume)
+        }
+        guard isSkippable else {
             throw StorageError(
                 .corrupt, file: reader.path, offset: damage.offset,
                 "\(damage) (after transaction \(end)); the next log begins with \(following), so the transactions in between are lost",

@@ -24,7 +24,7 @@ struct LogWriter<D: Disk> {
     /// Folders in which files were created or renamed. They are synced concurrently with the next batch.
     private var changedFolders: [String] = []
     /// The moving average of the batches' sizes.
-    private var usualBytes = 0
+    private var averageBatchBytes = 0
 
     /// The average batch size above which zero-filling stops, because writing every byte twice then costs more than the
     /// faster sync saves.
@@ -48,7 +48,7 @@ struct LogWriter<D: Disk> {
         var open =
             if let current { current } else { try begin(batch.firstZxid, batch.byteCount, &volume) }
         let bytes = batch.bytes
-        usualBytes += (bytes.count - usualBytes) / 16
+        averageBatchBytes += (bytes.count - averageBatchBytes) / 16
         var written = 0
         while written < bytes.count {
             let end = min(bytes.count, written + LogFormat.maximumUnsyncedBytes)
@@ -57,7 +57,7 @@ struct LogWriter<D: Disk> {
             open.position += Int64(end - written)
             open.reserved = max(open.reserved, open.position)
             written = end
-            if usualBytes < Self.smallBatchBytes { try writeZeros(&open, &volume) }
+            if averageBatchBytes < Self.smallBatchBytes { try writeZeros(&open, &volume) }
             if forceSync { try synchronize(open.file, &volume) }
         }
         current = open

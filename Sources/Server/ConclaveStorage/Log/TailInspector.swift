@@ -56,7 +56,7 @@ struct TailInspector<D: Disk> {
 
     /// Classifies a bad entry in the last log as a torn write or as corruption.
     /// - Parameter confirmed: the highest zxid known to be synced, or `nil` if there is no valid ``ConfirmedMark``.
-    mutating func judge(
+    mutating func classify(
         _ damage: LogDamage, confirmed: Zxid?, _ volume: inout Volume<D>
     ) throws(StorageError) -> Verdict {
         if let confirmed, last < confirmed {
@@ -87,7 +87,7 @@ struct TailInspector<D: Disk> {
     /// Returns whether a bad entry in an older log looks like a torn write. This is the only evidence available when
     /// the next log begins a new epoch, because the zxids then cannot reveal a gap.
     mutating func isTornWithoutMark(_ damage: LogDamage, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
-        guard case .torn = try judge(damage, confirmed: nil, &volume) else { return false }
+        guard case .torn = try classify(damage, confirmed: nil, &volume) else { return false }
         return true
     }
 
@@ -115,8 +115,8 @@ struct TailInspector<D: Disk> {
         while start < damage.end {
             let end = min((start / sector + 1) * sector, window.size)
             // The first four bytes of every entry are zero, so zeros there prove nothing.
-            let isTelling = start > damage.offset || end - start > 4
-            if isTelling, try window.firstNonZero(in: start..<end, &volume) == nil { return true }
+            let isConclusive = start > damage.offset || end - start > 4
+            if isConclusive, try window.firstNonZero(in: start..<end, &volume) == nil { return true }
             start = end
         }
         return false

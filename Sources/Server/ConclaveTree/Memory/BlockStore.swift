@@ -54,7 +54,7 @@ struct BlockStore: Sendable {
         let count = name.count + data.count
         guard count > 0 else { return Self.none }
         guard count <= Self.largestBlockBytes, let reference = allocate(count) else {
-            return storeApart(name: name, data: data)
+            return storeLarge(name: name, data: data)
         }
         let page = Int(reference >> 12)
         let start = Int(reference & 0xFFF) << 3
@@ -178,7 +178,7 @@ struct BlockStore: Sendable {
 
     // MARK: Large values
 
-    private mutating func storeApart(name: Span<UInt8>, data: Span<UInt8>) -> UInt32 {
+    private mutating func storeLarge(name: Span<UInt8>, data: Span<UInt8>) -> UInt32 {
         var bytes = [UInt8](repeating: 0, count: name.count + data.count)
         ByteRuns.copy(name, into: &bytes, at: 0)
         ByteRuns.copy(data, into: &bytes, at: name.count)

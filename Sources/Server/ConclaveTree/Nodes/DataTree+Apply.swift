@@ -69,10 +69,10 @@ extension DataTree {
     package mutating func installConfiguration(_ text: [UInt8], version: Zxid, timeMilliseconds: Int64) {
         let path: NodePath = "/zookeeper/config"
         guard let node = find(path), data(of: node) != text else { return }
-        var unheard = TreeEffects(isRecording: false)
+        var ignored = TreeEffects(isRecording: false)
         let header = TransactionHeader(session: .none, cxid: 0, zxid: version, timeMilliseconds: timeMilliseconds)
         let record = ChangeRecord(.reconfig, data: text.indices, number: -1)
-        apply(record, at: path.utf8.span, text.span, nil, header, &unheard)
+        apply(record, at: path.utf8.span, text.span, nil, header, &ignored)
     }
 
     /// Suspends digest checks through `zxid`, because the tree may already contain parts of transactions up to that
@@ -88,18 +88,18 @@ extension DataTree {
         _ effects: inout TreeEffects
     ) -> UInt32? {
         guard let parent = parentSlot(of: path) else { return nil }
-        let isParentCounted = Self.isCounted(path.extracting(0..<(Self.nameStart(of: path) - 1)))
+        let isParentInDigest = Self.isInDigest(path.extracting(0..<(Self.nameStart(of: path) - 1)))
         let pathHash = UInt32(truncatingIfNeeded: hash(path))
         if let existing = lookUp(path, pathHash) {
             // A fuzzy snapshot already contains this node. Still advance the parent's counter, or sequential names
             // could repeat.
-            raise(parent, create.number, header.zxid, isCounted: isParentCounted)
+            raise(parent, create.number, header.zxid, isInDigest: isParentInDigest)
             replaceACL(of: existing, with: acl)
             // All older siblings have been replayed by now, so moving the node to the end restores creation order.
             moveToEnd(existing)
             return existing
         }
-        raise(parent, create.number, header.zxid, isCounted: isParentCounted)
+        raise(parent, create.number, header.zxid, isInDigest: isParentInDigest)
         let stat = Self.stat(createdBy: create, header)
         let acl = acls.retain(acl)
         let dataBytes = create.data == nil ? -1 : Int32(clamping: data.count)
@@ -136,17 +136,17 @@ extension DataTree {
     }
 
     /// Updates the parent's child counter and pzxid for a create, unless the counter is already that high.
-    private mutating func raise(_ parent: UInt32, _ childCreates: Int32, _ zxid: Zxid, isCounted: Bool) {
+    private mutating func raise(_ parent: UInt32, _ childCreates: Int32, _ zxid: Zxid, isInDigest: Bool) {
         let current = storedStat(of: NodeIndex(rawValue: parent)).childCreates
         let target = childCreates == -1 ? current &+ 1 : childCreates
         // The caller changes the parent's children even if its counters stay.
         willChange(parent)
         guard target > current else { return }
-        removeDigest(parent, isCounted: isCounted)
+        removeDigest(parent, isInDigest: isInDigest)
         let side = ensureSide(of: parent)
         sides[side].childCreates = target
         sides[side].pzxid = zxid.rawValue
-        addDigest(parent, isCounted: isCounted)
+        addDigest(parent, isInDigest: isInDigest)
     }
 
     // MARK: Delete
@@ -157,7 +157,7 @@ extension DataTree {
         // Advance pzxid even if the node is already gone, so that a client that restores its watches sees that a child
         // was deleted (ZOOKEEPER-3125).
         advanceChildZxid(
-            of: parent, zxid, isCounted: Self.isCounted(bytes.extracting(0..<(Self.nameStart(of: bytes) - 1))))
+            of: parent, zxid, isInDigest: Self.isInDigest(bytes.extracting(0..<(Self.nameStart(of: bytes) - 1))))
         guard let slot = lookUp(bytes, UInt32(truncatingIfNeeded: hash(bytes))) else { return }
         if childCount(of: NodeIndex(rawValue: slot)) > 0 { deleteDescendants(of: slot, zxid, &effects) }
         if nodes[slot].owner != OwnerTable.persistent {
@@ -180,8 +180,8 @@ extension DataTree {
             let parent = nodes[slot].parent
             let path = path(of: NodeIndex(rawValue: slot))
             let span = path.utf8.span
-            let isCounted = Self.isCounted(span.extracting(0..<(Self.nameStart(of: span) - 1)))
-            advanceChildZxid(of: parent, zxid, isCounted: isCounted)
+            let isInDigest = Self.isInDigest(span.extracting(0..<(Self.nameStart(of: span) - 1)))
+            advanceChildZxid(of: parent, zxid, isInDigest: isInDigest)
             deleteLeaf(slot, span, &effects)
             slot = parent
         }
@@ -198,12 +198,12 @@ extension DataTree {
         updateQuota(of: path, bytes: -bytes, nodes: -1)
     }
 
-    private mutating func advanceChildZxid(of parent: UInt32, _ zxid: Zxid, isCounted: Bool) {
+    private mutating func advanceChildZxid(of parent: UInt32, _ zxid: Zxid, isInDigest: Bool) {
         willChange(parent)
         guard zxid > storedStat(of: NodeIndex(rawValue: parent)).pzxid else { return }
-        removeDigest(parent, isCounted: isCounted)
+        removeDigest(parent, isInDigest: isInDigest)
         sides[ensureSide(of: parent)].pzxid = zxid.rawValue
-        addDigest(parent, isCounted: isCounted)
+        addDigest(parent, isInDigest: isInDigest)
     }
 
     // MARK: Set
@@ -219,12 +219,12 @@ extension DataTree {
         let (old, side) = (nodes[slot], ensureSide(of: slot))
         let difference = data.count - Int(max(0, old.dataBytes))
         var stat = storedStat(of: NodeIndex(rawValue: slot))
-        let isCounted = options.digestEnabled && Self.isCounted(bytes)
-        if isCounted { digestSum &-= UInt64(Self.nodeDigest(content: old.contentChecksum, stat)) }
+        let isInDigest = options.digestEnabled && Self.isInDigest(bytes)
+        if isInDigest { digestSum &-= UInt64(Self.nodeDigest(content: old.contentChecksum, stat)) }
         replaceData(of: slot, path: bytes, with: data, isNull: set.data == nil)
         (stat.version, stat.mzxid, stat.mtime) = (set.number, header.zxid, header.timeMilliseconds)
         sides[side].set(stat)
-        if isCounted { digestSum &+= UInt64(Self.nodeDigest(content: nodes[slot].contentChecksum, stat)) }
+        if isInDigest { digestSum &+= UInt64(Self.nodeDigest(content: nodes[slot].contentChecksum, stat)) }
         updateQuota(of: bytes, bytes: difference, nodes: 0)
         effects.record(at: path) { .dataChanged($0, acl: closedACL(of: slot)) }
         return slot
@@ -233,11 +233,11 @@ extension DataTree {
     private mutating func applySetACL(_ path: Span<UInt8>, _ acl: [ACL], _ version: Int32) -> UInt32? {
         guard let slot = find(path)?.rawValue else { return nil }
         willChange(slot)
-        let isCounted = Self.isCounted(path)
-        removeDigest(slot, isCounted: isCounted)
+        let isInDigest = Self.isInDigest(path)
+        removeDigest(slot, isInDigest: isInDigest)
         replaceACL(of: slot, with: acl)
         sides[ensureSide(of: slot)].aversion = version
-        addDigest(slot, isCounted: isCounted)
+        addDigest(slot, isInDigest: isInDigest)
         return slot
     }
 

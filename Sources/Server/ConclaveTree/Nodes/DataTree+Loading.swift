@@ -37,13 +37,13 @@ struct LoadingState: Sendable {
     var parentPath: [UInt8] = []
     var parent = DataTree.root
     /// Nodes that are not in the path table yet.
-    var unlisted: [(hash: UInt32, slot: UInt32)] = []
+    var unindexed: [(hash: UInt32, slot: UInt32)] = []
     /// The parents whose children were not loaded in creation order and must be sorted.
-    var disordered: Set<UInt32> = []
+    var unsortedParents: Set<UInt32> = []
     /// Accumulates the results of prefetch reads, so that the compiler does not optimise those reads away.
     var touched: UInt64 = 0
     /// The number of nodes that are added to the path table in one batch, so that their cache misses overlap.
-    static let unlistedLimit = 32
+    static let indexBatchSize = 32
 }
 
 /// Building a tree from a snapshot.
@@ -89,24 +89,24 @@ extension DataTree {
         let acl = loadedACL(aclKey)
         let slot =
             if let data {
-                insertUnlisted(
+                insertUnindexed(
                     path, under: parent, data: data, dataBytes: Int32(clamping: data.count), acl: acl, stat: stat)
             } else {
-                insertUnlisted(path, under: parent, data: Span(), dataBytes: -1, acl: acl, stat: stat)
+                insertUnindexed(path, under: parent, data: Span(), dataBytes: -1, acl: acl, stat: stat)
             }
-        loading?.unlisted.append((pathHash, slot))
-        if (loading?.unlisted.count ?? 0) >= LoadingState.unlistedLimit { listLoaded() }
+        loading?.unindexed.append((pathHash, slot))
+        if (loading?.unindexed.count ?? 0) >= LoadingState.indexBatchSize { indexLoadedNodes() }
         return true
     }
 
     /// Inserts the current batch of loaded nodes into the path table, and removes any duplicates.
-    private mutating func listLoaded() {
-        guard let unlisted = loading?.unlisted, !unlisted.isEmpty else { return }
-        loading?.unlisted.removeAll(keepingCapacity: true)
+    private mutating func indexLoadedNodes() {
+        guard let unindexed = loading?.unindexed, !unindexed.isEmpty else { return }
+        loading?.unindexed.removeAll(keepingCapacity: true)
         var touched: UInt64 = 0
-        for (pathHash, _) in unlisted { touched ^= table.touch(pathHash) }
+        for (pathHash, _) in unindexed { touched ^= table.touch(pathHash) }
         loading?.touched ^= touched
-        for (pathHash, slot) in unlisted {
+        for (pathHash, slot) in unindexed {
             let isTaken = table.first(pathHash) { haveSamePath($0, slot) } != nil
             if isTaken {
                 loading?.unplaced += 1
@@ -123,7 +123,7 @@ extension DataTree {
     }
 
     private mutating func loadRoot(_ data: Span<UInt8>?, _ aclKey: Int64, _ stat: StoredStat) {
-        removeDigest(Self.root, isCounted: true)
+        removeDigest(Self.root, isInDigest: true)
         let acl = loadedACL(aclKey)
         acls.release(nodes[Self.root].acl)
         nodes[Self.root].acl = acl
@@ -135,7 +135,7 @@ extension DataTree {
             replaceData(of: Self.root, path: Span(), with: Span(), isNull: true)
         }
         setSide(of: Self.root, stat)
-        addDigest(Self.root, isCounted: true)
+        addDigest(Self.root, isInDigest: true)
     }
 
     private mutating func loadedParent(of path: Span<UInt8>) -> UInt32? {
@@ -148,7 +148,7 @@ extension DataTree {
         {
             return loading.parent
         }
-        listLoaded()
+        indexLoadedNodes()
         let parentPath = path.extracting(0..<count)
         guard let parent = lookUp(parentPath, UInt32(truncatingIfNeeded: hash(parentPath))) else { return nil }
         var copy = [UInt8](repeating: 0, count: count)
@@ -171,7 +171,7 @@ extension DataTree {
     ///   - digest: the digest in the file and the zxid at which it was taken. If that zxid is later, the snapshot is
     ///     fuzzy, and digests are not compared until the replay reaches it.
     package mutating func finishLoading(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?) -> [LoadProblem] {
-        listLoaded()
+        indexLoadedNodes()
         (lastProcessed, departures) = (zxid, DepartureTimes(knownAfter: zxid))
         let state = loading ?? LoadingState()
         loading = nil
@@ -188,7 +188,7 @@ extension DataTree {
         problems += missing.map { LoadProblem.missingBuiltInNode($0) }
         // Restore creation order. Apache's snapshots list children in hash order, and Conclave's in the order of reused
         // slots.
-        for parent in state.disordered.union(missing.isEmpty ? [] : [Self.root]) { sortChildren(of: parent) }
+        for parent in state.unsortedParents.union(missing.isEmpty ? [] : [Self.root]) { sortChildren(of: parent) }
         acls.dropUnused()
         loadQuotas()
         let lost = lostTimeToLiveNodes()

@@ -70,7 +70,7 @@ extension DataTree {
 
     /// Whether a node, given by its path, is part of the tree's digest.
     @inline(__always)
-    static func isCounted(_ path: Span<UInt8>) -> Bool {
+    static func isInDigest(_ path: Span<UInt8>) -> Bool {
         guard path.count > 1, path[1] == UInt8(ascii: "z") else { return true }
         let prefix = zooKeeperPrefix
         return !ByteRuns.areEqual(path, at: 0, prefix.span, at: 0, count: prefix.count)

@@ -29,13 +29,13 @@ extension DataTree {
         _ path: Span<UInt8>, _ pathHash: UInt32, under parent: UInt32, data: Span<UInt8>, dataBytes: Int32, acl: UInt32,
         stat: StoredStat
     ) -> UInt32 {
-        let slot = insertUnlisted(path, under: parent, data: data, dataBytes: dataBytes, acl: acl, stat: stat)
+        let slot = insertUnindexed(path, under: parent, data: data, dataBytes: dataBytes, acl: acl, stat: stat)
         table.insert(pathHash, slot)
         return slot
     }
 
     /// Links a new node into the tree without adding it to the path table.
-    mutating func insertUnlisted(
+    mutating func insertUnindexed(
         _ path: Span<UInt8>, under parent: UInt32, data: Span<UInt8>, dataBytes: Int32, acl: UInt32, stat: StoredStat
     ) -> UInt32 {
         let nameStart = Self.nameStart(of: path)
@@ -52,13 +52,13 @@ extension DataTree {
         if Self.needsSide(stat) { setSide(of: slot, stat) }
         if record.owner != OwnerTable.persistent { addMember(slot) }
         snapshot.markDone(slot)
-        addDigest(slot, isCounted: Self.isCounted(path))
+        addDigest(slot, isInDigest: Self.isInDigest(path))
         return slot
     }
 
     /// Unlinks a node that has no children, and frees its memory and table entries.
     mutating func remove(_ slot: UInt32, path: Span<UInt8>) {
-        removeDigest(slot, isCounted: Self.isCounted(path))
+        removeDigest(slot, isInDigest: Self.isInDigest(path))
         let record = nodes[slot]
         if record.owner != OwnerTable.persistent {
             removeMember(slot)
@@ -154,7 +154,7 @@ extension DataTree {
         let last = nodes[first].previous
         // A node can be older than its previous sibling only when it comes from a snapshot. Mark the parent for
         // sorting.
-        if nodes[last].czxid > nodes[slot].czxid { loading?.disordered.insert(nodes[slot].parent) }
+        if nodes[last].czxid > nodes[slot].czxid { loading?.unsortedParents.insert(nodes[slot].parent) }
         nodes[slot].previous = last
         nodes[last].next = slot
         nodes[first].previous = slot
@@ -289,13 +289,13 @@ extension DataTree {
         UInt64(Self.nodeDigest(content: nodes[slot].contentChecksum, storedStat(of: NodeIndex(rawValue: slot))))
     }
 
-    mutating func addDigest(_ slot: UInt32, isCounted: Bool) {
-        guard options.digestEnabled, isCounted else { return }
+    mutating func addDigest(_ slot: UInt32, isInDigest: Bool) {
+        guard options.digestEnabled, isInDigest else { return }
         digestSum &+= digestValue(slot)
     }
 
-    mutating func removeDigest(_ slot: UInt32, isCounted: Bool) {
-        guard options.digestEnabled, isCounted else { return }
+    mutating func removeDigest(_ slot: UInt32, isInDigest: Bool) {
+        guard options.digestEnabled, isInDigest else { return }
         digestSum &-= digestValue(slot)
     }
 

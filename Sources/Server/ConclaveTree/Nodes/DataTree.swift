@@ -88,7 +88,7 @@ package struct DataTree: Sendable {
                 acl: ACLTable.open, owner: OwnerTable.persistent))
         nodeCount = 1
         refreshContent(Self.root, path: Span())
-        addDigest(Self.root, isCounted: true)
+        addDigest(Self.root, isInDigest: true)
     }
 
     /// - Returns: the paths that were missing.

@@ -25,7 +25,7 @@ struct PathTable: Sendable {
     private var mask = UInt32(PathTable.firstBuckets - 1)
     private var entryCount = 0
     /// Scratch space for the entries of the bucket that is being split. It is empty between splits.
-    private var divided: [UInt64] = []
+    private var splitEntries: [UInt64] = []
 
     init() {
         for _ in 0..<Self.firstBuckets { appendBucket() }
@@ -168,15 +168,15 @@ struct PathTable: Sendable {
 
     /// Adds a bucket, and redistributes the entries of the existing bucket that shares its low hash bits.
     private mutating func split() {
-        let elder = Position(place: (bucketCount & mask) << 3, isOverflow: false)
-        var walk: Position? = elder
+        let source = Position(place: (bucketCount & mask) << 3, isOverflow: false)
+        var walk: Position? = source
         while let bucket = walk {
             walk = link(of: bucket)
             for offset in 0..<Self.entriesPerBucket {
                 let position = Position(place: bucket.place + offset, isOverflow: bucket.isOverflow)
                 let entry = self[position]
                 guard entry != Self.empty else { break }
-                divided.append(entry)
+                splitEntries.append(entry)
                 self[position] = Self.empty
             }
             self[Position(place: bucket.place + Self.linkPlace, isOverflow: bucket.isOverflow)] = Self.empty
@@ -185,7 +185,7 @@ struct PathTable: Sendable {
         let isRoundOver = bucketCount == mask << 1 | 1
         appendBucket()
         if isRoundOver { mask = mask << 1 | 1 }
-        for entry in divided { place(entry) }
-        divided.removeAll(keepingCapacity: true)
+        for entry in splitEntries { place(entry) }
+        splitEntries.removeAll(keepingCapacity: true)
     }
 }

@@ -27,7 +27,7 @@ package struct PendingChanges: Sendable {
         let hash: UInt32
         var path: Range<Int>
         /// Whether the node is part of the tree's digest.
-        let isCounted: Bool
+        let isInDigest: Bool
         /// The last transaction that changed the record. Once it has been applied, the record is stale.
         var zxid = Zxid(rawValue: .min)
         var node: Node?
@@ -166,7 +166,7 @@ package struct PendingChanges: Sendable {
     /// Replaces a record's node, and returns the resulting change of the tree's digest.
     private static func replace(_ record: inout Record, with node: Node?, by zxid: Zxid) -> Int64 {
         (record.node, record.zxid) = (node, zxid)
-        guard record.isCounted else { return 0 }
+        guard record.isInDigest else { return 0 }
         let digest = record.node.map { DataTree.nodeDigest(content: $0.contentChecksum, $0.stat) } ?? 0
         return Int64(digest) - Int64(exchange(&record.digest, with: digest))
     }
@@ -187,7 +187,7 @@ package struct PendingChanges: Sendable {
     private mutating func insert(_ path: Span<UInt8>, _ hash: UInt32) -> Int {
         let range = paths.count..<(paths.count + path.count)
         paths.writeSpan(path)
-        records.append(Record(hash: hash, path: range, isCounted: keepsDigest && DataTree.isCounted(path)))
+        records.append(Record(hash: hash, path: range, isInDigest: keepsDigest && DataTree.isInDigest(path)))
         heldBytes += Self.recordBytes + path.count
         if 2 * records.count > buckets.count {
             rebuild(bucketCount: 4 * buckets.count)

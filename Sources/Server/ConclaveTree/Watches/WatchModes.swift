@@ -21,7 +21,7 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
 
     /// 1 if these modes watch both a node's data and its children, which Apache's server counts as two watches, and
     /// otherwise 0.
-    var twofold: Int { !isDisjoint(with: [.child, .persistent]) && self != .child ? 1 : 0 }
+    var extraEntries: Int { !isDisjoint(with: [.child, .persistent]) && self != .child ? 1 : 0 }
 
     /// The mode that an addWatch request names: 0 persistent, 1 recursive; `nil` for anything else.
     package init?(addWatchMode: Int32) {

@@ -34,7 +34,7 @@ extension WatchTable {
 
     /// The watch count as Apache's server 3.9 reports it. That server has separate tables for data and child watches,
     /// so a persistent watch counts twice. Cost: O(1).
-    package var entryCount: Int { count + twofoldCount }
+    package var entryCount: Int { count + extraEntryCount }
 
     /// How many paths a connection watches, in any way.
     package func watchCount(of watcher: UInt64) -> Int {

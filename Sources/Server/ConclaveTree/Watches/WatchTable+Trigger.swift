@@ -11,25 +11,25 @@ extension WatchTable {
         guard !isEmpty else { return }
         switch effect {
         case .created(let path, let acl, let parentACL):
-            fireNode(.created, path, acl, heard: [.data, .persistent], used: .data, &output)
+            fireNode(.created, path, acl, notifying: [.data, .persistent], used: .data, &output)
             fireChildren(of: path, parentACL, &output)
         case .dataChanged(let path, let acl):
-            fireNode(.dataChanged, path, acl, heard: [.data, .persistent], used: .data, &output)
+            fireNode(.dataChanged, path, acl, notifying: [.data, .persistent], used: .data, &output)
         case .deleted(let path, let acl, let parentACL):
-            fireNode(.deleted, path, acl, heard: [.data, .child, .persistent], used: .once, &output)
+            fireNode(.deleted, path, acl, notifying: [.data, .child, .persistent], used: .once, &output)
             fireChildren(of: path, parentACL, &output)
         case .sessionCreated, .sessionClosed: break
         }
     }
 
     private mutating func fireNode(
-        _ kind: WatchEvent.Kind, _ path: NodePath, _ acl: [ACL]?, heard: WatchModes, used: WatchModes,
+        _ kind: WatchEvent.Kind, _ path: NodePath, _ acl: [ACL]?, notifying: WatchModes, used: WatchModes,
         _ output: inout WatchNotifications
     ) {
         let path = path.utf8.isEmpty ? .root : path
         let start = output.watchers.count
         let bytes = path.utf8.span
-        fire(at: bytes, heard: heard, used: used, into: &output.watchers)
+        fire(at: bytes, notifying: notifying, used: used, into: &output.watchers)
         if recursiveCount > 0 {
             var end = bytes.count
             while end > 1 {
@@ -47,7 +47,7 @@ extension WatchTable {
         guard slash >= 0 else { return }
         let start = output.watchers.count
         let parent = bytes.extracting(0..<max(slash, 1))
-        fire(at: parent, heard: [.child, .persistent], used: .child, into: &output.watchers)
+        fire(at: parent, notifying: [.child, .persistent], used: .child, into: &output.watchers)
         // Allocate the parent's path only if the event has a receiver.
         guard output.watchers.count > start else { return }
         output.close(.childrenChanged, path.parent ?? .root, acl, from: start)

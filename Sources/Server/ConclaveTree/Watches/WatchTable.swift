@@ -69,8 +69,8 @@ package struct WatchTable: Sendable {
     /// The estimated memory of all watches.
     package private(set) var bytes = 0
     var recursiveCount = 0
-    /// The number of watches that cover both data and children; see ``WatchModes/twofold``.
-    private(set) var twofoldCount = 0
+    /// The number of watches that cover both data and children; see ``WatchModes/extraEntries``.
+    private(set) var extraEntryCount = 0
 
     package init(budget: Budget = Budget(), hashSeed: UInt64 = 0x6A09_E667_F3BC_C908) {
         self.budget = budget
@@ -116,7 +116,7 @@ package struct WatchTable: Sendable {
         watchers[Int(slot)].add(pathSlot, at: paths[Int(pathSlot)].watches.count, cost)
         paths[Int(pathSlot)].watches.append(Watch(watcher: watcher, slot: slot, modes: modes))
         count += 1
-        twofoldCount &+= modes.twofold
+        extraEntryCount &+= modes.extraEntries
         if modes.contains(.recursive) { recursiveCount += 1 }
         return true
     }
@@ -166,7 +166,7 @@ package struct WatchTable: Sendable {
         watchers[Int(slot)].places = [:]
         for (pathSlot, place) in places {
             if paths[Int(pathSlot)].watches[place].modes.contains(.recursive) { recursiveCount -= 1 }
-            twofoldCount &-= paths[Int(pathSlot)].watches[place].modes.twofold
+            extraEntryCount &-= paths[Int(pathSlot)].watches[place].modes.extraEntries
             removeWatch(at: pathSlot, place)
         }
         slotOfWatcher[watcher] = nil
@@ -177,7 +177,7 @@ package struct WatchTable: Sendable {
     private mutating func setModes(at pathSlot: UInt32, _ place: Int, _ modes: WatchModes) {
         let old = paths[Int(pathSlot)].watches[place].modes
         recursiveCount += (modes.contains(.recursive) ? 1 : 0) - (old.contains(.recursive) ? 1 : 0)
-        twofoldCount &+= modes.twofold &- old.twofold
+        extraEntryCount &+= modes.extraEntries &- old.extraEntries
         guard modes.isEmpty else { return paths[Int(pathSlot)].watches[place].modes = modes }
         let slot = paths[Int(pathSlot)].watches[place].slot
         let cost = Self.cost(paths[Int(pathSlot)].path)
@@ -205,15 +205,17 @@ package struct WatchTable: Sendable {
     /// - Parameters:
     ///   - heard: the modes that receive the event.
     ///   - used: the modes that the event removes.
-    mutating func fire(at path: Span<UInt8>, heard: WatchModes, used: WatchModes, into output: inout [UInt64]) {
+    mutating func fire(at path: Span<UInt8>, notifying: WatchModes, used: WatchModes, into output: inout [UInt64]) {
         guard let pathSlot = find(path) else { return }
         var kept = 0
         let cost = Self.cost(paths[Int(pathSlot)].path)
         let total = paths[Int(pathSlot)].watches.count
         for place in 0..<total {
             var watch = paths[Int(pathSlot)].watches[place]
-            if !watch.modes.isDisjoint(with: heard) { output.append(watch.watcher) }
-            if twofoldCount > 0 { twofoldCount &-= watch.modes.twofold &- watch.modes.subtracting(used).twofold }
+            if !watch.modes.isDisjoint(with: notifying) { output.append(watch.watcher) }
+            if extraEntryCount > 0 {
+                extraEntryCount &-= watch.modes.extraEntries &- watch.modes.subtracting(used).extraEntries
+            }
             watch.modes.subtract(used)
             if watch.modes.isEmpty {
                 watchers[Int(watch.slot)].remove(pathSlot, cost)

@@ -6,7 +6,7 @@ package struct ConfigurationReload: Sendable {
 
     private static let reloadable: [String: Copy] = [
         "4lw.commands.whitelist": { $0.fourLetterWords = $1.fourLetterWords },
-        "conclave.wordsFrom": { $0.security.tellsOnlyLoopback = $1.security.tellsOnlyLoopback },
+        "conclave.wordsFrom": { $0.security.restrictsWordsToLoopback = $1.security.restrictsWordsToLoopback },
         "maxClientCnxns": { $0.maximumConnectionsPerAddress = $1.maximumConnectionsPerAddress },
         "maxCnxns": { $0.maximumConnections = $1.maximumConnections },
         "fsync.warningthresholdms": { $0.slowSyncMilliseconds = $1.slowSyncMilliseconds },

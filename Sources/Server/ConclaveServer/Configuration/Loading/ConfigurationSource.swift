@@ -35,7 +35,7 @@ package struct ConfigurationSource: Sendable {
     /// - Throws: `.badConfiguration`.
     package func load(warnings: inout [String]) throws(ZooKeeperError) -> LoadedConfiguration {
         let path = file == nil ? try mountedFile() : file
-        if file == nil { warnings += environment.strays(beside: path) }
+        if file == nil { warnings += environment.ignoredVariableWarnings(beside: path) }
         var assignments = isImage && path == nil ? try environment.imageFile() : []
         assignments += try environment.overrides(warnings: &warnings)
         var parser = try parser(path, assignments)

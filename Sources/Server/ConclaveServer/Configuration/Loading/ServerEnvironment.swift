@@ -113,7 +113,7 @@ struct ServerEnvironment: Sendable {
     /// values.
     ///
     /// - Parameter file: a mounted configuration file, which overrides the `ZOO_…` variables.
-    func strays(beside file: String?) -> [String] {
+    func ignoredVariableWarnings(beside file: String?) -> [String] {
         variables.keys.sorted().compactMap { name in
             guard let start = ["ZOO_", "CONCLAVE_"].first(where: name.hasPrefix) else { return nil }
             if Self.imageVariables.contains(name) {

@@ -4,7 +4,7 @@ import ConclaveSystem
 import Synchronization
 
 /// Holds the shared state of a ``LocalQuorum``'s servers, and lets tasks wait for it to change.
-final class LocalBoard: Sendable {
+final class LocalQuorumState: Sendable {
     struct State: Sendable {
         /// The servers, sorted by id.
         var members: [LocalMember]
@@ -13,11 +13,11 @@ final class LocalBoard: Sendable {
         var isStopped = false
         /// The report of a server that cannot recover its data although it can reach all others. It is cleared when a
         /// server starts or becomes leader.
-        var callForHelp: ServerEvent?
+        var recoveryFailure: ServerEvent?
         /// Grows with every change.
         fileprivate(set) var serial: UInt64 = 0
         /// Fired with the next change.
-        fileprivate var bell = OneShot<Void>()
+        fileprivate var changeSignal = OneShot<Void>()
     }
 
     struct Cut: Hashable, Sendable {
@@ -38,13 +38,13 @@ final class LocalBoard: Sendable {
     func change<R: Sendable, Failure: Error>(
         _ body: (inout State) throws(Failure) -> R
     ) throws(Failure) -> R {
-        let (result, bell) = state.withLock { state -> (Result<R, Failure>, OneShot<Void>) in
+        let (result, changeSignal) = state.withLock { state -> (Result<R, Failure>, OneShot<Void>) in
             state.serial += 1
             let result = Result { () throws(Failure) in try body(&state) }
-            defer { state.bell = OneShot() }
-            return (result, state.bell)
+            defer { state.changeSignal = OneShot() }
+            return (result, state.changeSignal)
         }
-        bell.fire(())
+        changeSignal.fire(())
         return try result.get()
     }
 
@@ -53,14 +53,14 @@ final class LocalBoard: Sendable {
         change { state in
             guard let index = state.index(of: id) else { return }
             state.members[index].role = role
-            if role == .leader { (state.members[index].leadsSince, state.callForHelp) = (state.serial, nil) }
+            if role == .leader { (state.members[index].leadsSince, state.recoveryFailure) = (state.serial, nil) }
         }
     }
 
-    func hear(_ event: ServerEvent) {
+    func record(_ event: ServerEvent) {
         guard event.kind == .cannotHeal else { return }
         change { state in
-            if state.cuts.isEmpty, state.members.allSatisfy(\.isRunning) { state.callForHelp = event }
+            if state.cuts.isEmpty, state.members.allSatisfy(\.isRunning) { state.recoveryFailure = event }
         }
     }
 
@@ -73,7 +73,7 @@ final class LocalBoard: Sendable {
             let seen = now
             if let value = try look(seen) { return value }
             do {
-                try await seen.bell.wait()
+                try await seen.changeSignal.wait()
             } catch {
                 throw ZooKeeperError(.cancelled)
             }
@@ -81,7 +81,7 @@ final class LocalBoard: Sendable {
     }
 }
 
-extension LocalBoard.State {
+extension LocalQuorumState.State {
     func index(of id: ServerID) -> Int? { members.firstIndex { $0.id == id } }
 
     /// The leader. If several servers claim the role, this is the one that took it most recently.
@@ -92,7 +92,7 @@ extension LocalBoard.State {
     /// The ports that a server must not dial.
     func severedPorts(of id: ServerID) -> Set<UInt16> {
         members.reduce(into: []) { ports, other in
-            if cuts.contains(LocalBoard.Cut(id, other.id)) { ports.formUnion(other.ports.peers) }
+            if cuts.contains(LocalQuorumState.Cut(id, other.id)) { ports.formUnion(other.ports.peers) }
         }
     }
 }

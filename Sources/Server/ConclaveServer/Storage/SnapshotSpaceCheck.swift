@@ -6,7 +6,7 @@ import ConclaveSystem
 ///
 /// Any storage error stops the server, whereas postponing a snapshot only makes the next start slower. A snapshot is
 /// therefore not started if it could not finish or would leave too little space for the log.
-struct SnapshotRoom: Sendable {
+struct SnapshotSpaceCheck: Sendable {
     /// The snapshot folder.
     let directory: String
     /// The log folder, or `nil` if purging is disabled.
@@ -63,9 +63,9 @@ struct SnapshotRoom: Sendable {
 }
 
 extension ServerConfiguration {
-    var snapshotRoom: SnapshotRoom {
+    var snapshotRoom: SnapshotSpaceCheck {
         let purges = purgesAfterSnapshots || purgeIntervalSeconds > 0
-        return SnapshotRoom(
+        return SnapshotSpaceCheck(
             directory: PathText.join(dataDirectory, FileName.versionDirectory),
             purgedLogs: purges ? PathText.join(logDirectory, FileName.versionDirectory) : nil)
     }

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 
 /// Scans a log, continuing past corruption, to find the intact entries and the corrupt ranges between them.
-struct LogSurvey {
+struct CorruptLogScan {
     /// A range of bytes that holds no valid entry.
     struct Gap {
         var bytes: Range<Int64>
@@ -22,34 +22,34 @@ struct LogSurvey {
     /// Returns `nil` if the corruption exceeds the limits, or if entries after a gap are out of order. In that case the
     /// scan may have mistaken a node's data for a log entry.
     static func read<D: Disk>(_ reader: inout LogFileReader<D>, wanted: Set<Zxid>, _ volume: inout Volume<D>)
-        throws(StorageError) -> LogSurvey?
+        throws(StorageError) -> CorruptLogScan?
     {
-        var survey = LogSurvey()
+        var scan = CorruptLogScan()
         var window = reader.window
         var offset = Int64(LogFormat.headerBytes)
         var gapStart: Int64? = try reader.readHeader(&volume) == nil ? nil : 0
         var end = window.size
         var last: Zxid?
         while offset < end {
-            guard let (zxid, bytes) = try reader.wholeEntry(at: offset, &volume) else {
+            guard let (zxid, bytes) = try reader.intactEntry(at: offset, &volume) else {
                 if gapStart == nil || offset == LogFormat.headerBytes {
                     end = try window.endOfNonZero(in: offset..<end, &volume)
                 }
                 let start = gapStart ?? offset
-                guard offset - start < gapBytes, survey.gaps.count < gapLimit else { return nil }
+                guard offset - start < gapBytes, scan.gaps.count < gapLimit else { return nil }
                 (gapStart, offset) = (start, offset + 1)
                 continue
             }
-            if let start = gapStart.take() { survey.gaps.append(Gap(bytes: start..<offset, after: last, before: zxid)) }
+            if let start = gapStart.take() { scan.gaps.append(Gap(bytes: start..<offset, after: last, before: zxid)) }
             offset = bytes.upperBound
             if let last, zxid <= last {
-                guard survey.gaps.isEmpty else { return nil }
+                guard scan.gaps.isEmpty else { return nil }
                 continue
             }
-            if wanted.contains(zxid) { survey.places[zxid] = bytes }
+            if wanted.contains(zxid) { scan.places[zxid] = bytes }
             last = zxid
         }
-        if let gapStart, gapStart < end { survey.gaps.append(Gap(bytes: gapStart..<end, after: last)) }
-        return survey
+        if let gapStart, gapStart < end { scan.gaps.append(Gap(bytes: gapStart..<end, after: last)) }
+        return scan
     }
 }

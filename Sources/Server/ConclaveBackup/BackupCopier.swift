@@ -152,7 +152,7 @@ package struct BackupCopier<D: Disk> {
         guard reached >= end else {
             throw StorageError(
                 .missing, file: source.path,
-                "the history here ends with \(reached), the backup with \(end): this server lags, or is of another ensemble"
+                "the history here ends with \(reached), the backup with \(end): this server lags, or belongs to another ensemble"
             )
         }
         return nil

@@ -64,7 +64,7 @@ extension Store {
         recovered.warnings += replay.warnings
         if replay.skipped > 0 {
             recovered.warnings.append(
-                "the logs leave out \(replay.skipped) numbers between neighbouring transactions; nothing is missing")
+                "the logs leave out \(replay.skipped) zxids between adjacent transactions; nothing is missing")
         }
         if replay.unnumbered > 0 {
             recovered.warnings.append(
@@ -79,8 +79,8 @@ extension Store {
         if let lost = skipped.first {
             throw StorageError(
                 .missing, file: directory.snapshotPath(FileName.snapshot(lost)),
-                "this snapshot cannot be used, and the logs after \(base.name) do not hold its last transaction, \(lost): what "
-                    + "led there may be missing", advice: "Restore it from a copy")
+                "this snapshot cannot be used, and the logs after \(base.name) do not hold its last transaction, \(lost): earlier "
+                    + "transactions may be missing", advice: "Restore it from a copy")
         }
         try TornTailRepair.clean(replay.torn, end: replay.end, in: directory, &volume)
         recovered.torn = replay.torn
@@ -203,7 +203,7 @@ extension Store {
                 "transactions through \(confirmed) were confirmed (\(directory.confirmedPath)), but the history ends with "
                     + "\(end)",
                 advice:
-                    "Restore the newest logs; or, to go on without them, run: "
+                    "Restore the newest logs; or, to continue without them, run: "
                     + Decision.acceptLoss.command(for: directory)
             )
         }

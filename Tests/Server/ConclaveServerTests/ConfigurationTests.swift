@@ -190,7 +190,7 @@ struct ConfigurationTests {
         #expect(warnings[0] == "zoo.cfg:3: unknown key tickTme has no effect; did you mean tickTime?")
         #expect(warnings[1] == "zoo.cfg:4: unknown key something.else has no effect")
         #expect(warnings[2] == "zoo.cfg:5: admin.httpVersion has no effect: the admin port has no such setting")
-        #expect(warnings[3] == "zoo.cfg:6: clientPort is given again; line 2 no longer counts")
+        #expect(warnings[3] == "zoo.cfg:6: clientPort is given again; line 2 is ignored")
     }
 
     @Test(

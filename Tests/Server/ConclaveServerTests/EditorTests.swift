@@ -98,7 +98,8 @@ struct EditorTests {
             let (configuration, warnings) = try ServerConfiguration.load(file: file)
             #expect(configuration.dataDirectory == directory.path + made)
             #expect(configuration.logDirectory == directory.path + "/log")
-            #expect(warnings.last?.contains("dataDir is the folder \(directory.path)\(made), which is there") == true)
+            #expect(
+                warnings.last?.contains("dataDir is the folder \(directory.path)\(made), which already exists") == true)
         }
     }
 

@@ -94,7 +94,7 @@ struct EnsembleFileTests {
         #expect(message()?.hasPrefix("zoo.cfg:6: server.1=localhost:1:2: belongs in the file") == true)
         try write(naming, "zoo.cfg")
         for (line, text) in [
-            ("tickTime=1", "only server., group. and weight."), ("version=1", "stands in the name"),
+            ("tickTime=1", "only server., group. and weight."), ("version=1", "is given by the name"),
             ("server.3=x", "HOST:2888:3888"), ("group.1=1", "server 2 is in no group"),
         ] {
             try write(line + "\n" + list, "zoo.cfg.dynamic")
@@ -105,7 +105,7 @@ struct EnsembleFileTests {
         #expect(message()?.hasPrefix("zoo.cfg.dynamic: names no server") == true)
         try write("server.1=h:1:2\nserver.1=h:1:2\nserver.2=i:1:2\nserver.3=k:1:2", "zoo.cfg.dynamic")
         #expect(
-            try load().warnings.first?.hasSuffix("zoo.cfg.dynamic:2: server.1 is given again; line 1 no longer counts")
+            try load().warnings.first?.hasSuffix("zoo.cfg.dynamic:2: server.1 is given again; line 1 is ignored")
                 == true)
     }
 
@@ -265,7 +265,7 @@ struct EnsembleFileTests {
     func hostile() throws {
         defer { directory.remove() }
         try write(String(repeating: "#\n", count: 600_000), "zoo.cfg")
-        #expect(message()?.contains("no configuration") == true)
+        #expect(message()?.contains("too large for a configuration") == true)
         try FileManager.default.removeItem(atPath: main)
         #expect(message()?.contains("No such file") == true)
         try FileManager.default.createDirectory(atPath: main, withIntermediateDirectories: false)

@@ -86,8 +86,9 @@ struct EnsembleTextTests {
             ("observer.election.DelayMs=12", "do not wait"),
             ("multiAddress.reachabilityCheckEnabled=true", "one after the other"),
             ("multiAddress.reachabilityCheckTimeoutMs=3", "one after the other"),
-            ("leader.closeSocketAsync=true", "nobody waits"), ("learner.asyncSending=true", "nobody waits"),
-            ("oraclePath=/o", "no oracle"), ("portUnification=true", "no TLS"), ("cnxTimeout=0", "from 1"),
+            ("leader.closeSocketAsync=true", "never blocks"), ("learner.asyncSending=true", "never blocks"),
+            ("oraclePath=/o", "oracles are not supported"), ("portUnification=true", "no TLS"),
+            ("cnxTimeout=0", "from 1"),
             ("commitLogCount=many", "transactions"), ("snapshotSizeFactor=half", "a number"),
             ("snapshotSizeFactor=nan", "a number"), ("leaderServes=false", "only leaderServes=no"),
             ("syncLimits=5", "syncLimit"), ("leaderServe=no", "leaderServes"), ("observers=3", "observers"),
@@ -208,7 +209,7 @@ struct EnsembleTextTests {
         #expect(shared.count == 2 && shared[0] == "zoo.cfg:7: server.257 has an address of server.2")
         #expect(shared[1].contains("the ids 1 and 257 end in the same byte"))
         let again = try parse(base + three + "server.3=x:1:2")
-        #expect(again.warnings == ["zoo.cfg:8: server.3 is given again; line 7 no longer counts"])
+        #expect(again.warnings == ["zoo.cfg:8: server.3 is given again; line 7 is ignored"])
         #expect(again.configuration.ensemble?.configuration.members.map(\.addresses[0].host) == ["a", "b", "x"])
         #expect(try parse(base + three + "commitLogCount=3").warnings.map { $0.contains("raised") } == [true])
         let factor = try parse(base + three + "snapshotSizeFactor=1.5")

@@ -85,7 +85,7 @@ final class EnvironmentTests {
         #expect(!warnings.contains { $0.contains("ZOO_") || $0.contains("snapCount") })
         variables["ZOO_CONF_DIR"] = folder.path
         #expect(try numbers() == [3000, 30, 5, 4])
-        #expect(warnings.contains("ZOO_TICK_TIME has no effect: \(folder.path)/zoo.cfg counts"))
+        #expect(warnings.contains("ZOO_TICK_TIME has no effect: \(folder.path)/zoo.cfg takes precedence"))
     }
 
     @Test("Misspelt variables are named without their values; those of Services and of the tool are passed over")

@@ -78,7 +78,9 @@ struct GuideTests {
         #expect(try parse(names + "quorum.auth.kerberos.servicePrincipal=zkquorum/localhost").warnings == [])
     }
 
-    @Test("Of Java's properties only true is true, numbers can be hexadecimal, and the default stands for what is none")
+    @Test(
+        "Of Java's properties only the value true enables it, numbers can be hexadecimal, and the default stands for what is none"
+    )
     func properties() throws {
         #expect(try parse("jute.maxbuffer=0x200000").configuration.maximumFrameBytes == 2 << 20)
         #expect(try parse("snapCount=010").configuration.snapshotEvery == 8)
@@ -93,7 +95,9 @@ struct GuideTests {
             #expect(warnings.count == 3 && warnings.allSatisfy { $0.contains("the default counts") }, "\(warnings)")
         }
         let yes = try parse("digest.enabled=yes")
-        #expect(!yes.configuration.digestEnabled && yes.warnings.map { $0.contains("only true is true") } == [true])
+        #expect(
+            !yes.configuration.digestEnabled
+                && yes.warnings.map { $0.contains("only the value true enables it") } == [true])
     }
 
     @Test("Of a key given twice only the last value is looked at, and one with a prefix only if it stands alone")

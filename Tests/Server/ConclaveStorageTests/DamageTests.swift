@@ -133,7 +133,7 @@ import Testing
         disk.put(bytes, at: History.log(1))
         let error = try #require(storageError { _ = try History.recover(disk) })
         #expect(error.code == .corrupt)
-        #expect(error.message.contains("a whole entry follows at byte"))
+        #expect(error.message.contains("an intact entry follows at byte"))
     }
 
     @Test("A missing log in the middle is a gap")

@@ -82,7 +82,7 @@ package struct BackupReader<D: Disk> {
         part.end = zxid ?? part.end
         try state.replay(part, in: &folder) { $0.header.zxid <= part.end && $0.header.timeMilliseconds <= time }
         if let zxid, zxid != state.zxid {
-            throw lacks("the history has no transaction \(zxid); the one before is \(state.zxid)")
+            throw lacks("the history has no transaction \(zxid); the previous transaction is \(state.zxid)")
         }
         let isCommitted = catalog.parts.contains { $0.start <= state.zxid && state.zxid <= $0.committed }
         guard isCommitted || order.takesUnconfirmed else { throw lacks("\(state.zxid) is not known to be committed") }

@@ -81,7 +81,7 @@ package struct RestoredDirectory: Sendable {
             String($0.dropFirst(Self.mark.count))
         }
         guard let snapshot = names.first(where: { FileName.snapshot($0) != nil }) else {
-            throw StorageError(.layout, file: folder, "somebody else has made or changed it meanwhile; try again")
+            throw StorageError(.layout, file: folder, "another process has created or changed it; try again")
         }
         let first = [FileName.history, snapshot]
         for name in first + names.filter({ !first.contains($0) }) {

@@ -110,7 +110,8 @@ package struct ConfigurationFiles: Equatable, Sendable {
         while try disk.read(file, at: Int64(bytes.count), count: 65_536, into: &bytes) > 0 {
             guard bytes.count <= sizeLimit else {
                 throw DiskError(
-                    .other(errno: 0), path: path, message: "more than \(sizeLimit) bytes are no configuration")
+                    .other(errno: 0), path: path,
+                    message: "more than \(sizeLimit) bytes, which is too large for a configuration")
             }
         }
         return bytes

@@ -12,18 +12,18 @@ extension ConfigurationKey {
             nio.numSelectorThreads nio.numWorkerThreads nio.directBufferBytes nio.shutdownTimeout
             commitProcessor.numWorkerThreads commitProcessor.maxReadBatchSize commitProcessor.maxCommitBatchSize
             commitProcessor.shutdownTimeout request_throttler.shutdownTimeout
-            """, "one thread serves the network and one the disk, without such settings")
+            """, "the server uses a fixed set of threads for the network and the disk")
         + absent(
             """
             serverCnxnFactory netty.advancedFlowControl.enabled netty.server.outstandingHandshake.limit
             netty.server.earlyDropSecureConnectionHandshakes netty.
-            """, "there is only one way of serving connections")
+            """, "the server has a single network implementation")
         + absent(
             """
             watchManagerName watcherCleanThreadsNum watcherCleanThreshold watcherCleanIntervalInSeconds
             maxInProcessingDeadWatchers bitHashCacheSize
-            """, "there is only one way of keeping watches, and it needs no cleaning")
-        + absent("maxResponseCacheSize maxGetChildrenResponseCacheSize", "answers are made anew, without a cache")
+            """, "the server has a single watch manager, which needs no cleanup")
+        + absent("maxResponseCacheSize maxGetChildrenResponseCacheSize", "responses are not cached")
         + absent("flushDelay maxWriteQueuePollTime", "writes that arrive during a sync share the next one")
         + absent(
             "closeSessionTxn.enabled serializeLastProcessedZxid.enabled",
@@ -35,15 +35,15 @@ extension ConfigurationKey {
         + absent(
             "jvm.pause.monitor jvm.pause.sleep.time.ms jvm.pause.info-threshold.ms jvm.pause.warn-threshold.ms",
             "there is no JVM that could pause")
-        + absent("emulate353TTLNodes", "nodes with a time to live are those of Apache 3.5.4 and later")
+        + absent("emulate353TTLNodes", "TTL nodes always use the format of Apache 3.5.4 and later")
         + absent("clientTcpKeepAlive", "silent clients lose their connection when their session ends")
 
     private static let throttles: [ConfigurationKey] =
         absent(
-            "request_throttle_stall_time", "requests that wait go on as soon as there is room",
+            "request_throttle_stall_time", "waiting requests continue as soon as there is capacity",
             harmless: off.union(["100"]))
         + absent(
-            "request_stale_connection_check", "what a client has sent is dropped when its connection ends",
+            "request_stale_connection_check", "a client's queued requests are dropped when its connection closes",
             harmless: ["true"])
         + absent("largeRequestThreshold largeRequestMaxBytes", "jute.maxbuffer alone limits requests")
 
@@ -54,30 +54,30 @@ extension ConfigurationKey {
         + absentInEnsembles("observerMaster.sizeLimit", "followers bring observers up to date from their logs, too")
         + absentInEnsembles(
             "multiAddress.reachabilityCheckEnabled multiAddress.reachabilityCheckTimeoutMs",
-            "the addresses of a server are tried one after the other, without a check before")
+            "the addresses of a server are tried one after the other, without a reachability check")
         + absentInEnsembles(
             "leader.closeSocketAsync learner.closeSocketAsync learner.asyncSending",
-            "nobody waits for a connection that is slow")
+            "the server never blocks on a slow connection")
         + absentInEnsembles(
             """
             forward_learner_requests_to_commit_processor_disabled follower.skipLearnerRequestToNextProcessor
             leader.ackLoggingFrequency messageTracker.Enabled messageTracker.BufferSize
             """, "this server has no such setting")
-        + absentInEnsembles("enableEagerACLCheck", "the leader alone checks who may write")
-        + absentInEnsembles("oraclePath", "no oracle is asked: two servers need each other")
+        + absentInEnsembles("enableEagerACLCheck", "only the leader checks the ACLs for writes")
+        + absentInEnsembles("oraclePath", "oracles are not supported, so two voters must both be up")
 
     private static let security: [ConfigurationKey] =
         absent(
-            "fips-mode ssl.sslProvider ssl.quorum.sslProvider", "TLS is that of the system's OpenSSL, as that is set up"
+            "fips-mode ssl.sslProvider ssl.quorum.sslProvider", "TLS uses the system's OpenSSL and its configuration"
         )
         + absent(
             "ssl.allowReverseDnsLookup ssl.quorum.allowReverseDnsLookup",
-            "certificates are never compared with what reverse DNS says")
+            "certificates are never compared with reverse DNS names")
         + absent(
             "ssl.handshakeDetectionTimeoutMillis ssl.quorum.handshakeDetectionTimeoutMillis",
             "the first byte tells whether a connection uses TLS", harmless: ["5000"])
         + absent("letAnySaslUserDoX", "an ACL entry applies to the user that it names")
-        + absent("requireClientAuthScheme", "no server demands anything for it; sessionRequireClientSASLAuth=true does")
+        + absent("requireClientAuthScheme", "this key enforces nothing; use sessionRequireClientSASLAuth=true")
         + absentInEnsembles(
             "quorum.auth.kerberos.servicePrincipal kerberos.canonicalizeHostNames quorum.cnxn.threads.size",
             "servers log in by DIGEST-MD5, without Kerberos and without threads",
@@ -86,7 +86,7 @@ extension ConfigurationKey {
 
     private static let administration: [ConfigurationKey] =
         absent("admin.httpVersion admin.", "the admin port has no such setting")
-        + absent("IPAuthenticationProvider.usexforwardedfor", "the address of the connection counts, not a header")
+        + absent("IPAuthenticationProvider.usexforwardedfor", "the connection's address is used, not a header")
         + absent(
             """
             metricsProvider.numWorkerThreads metricsProvider.maxQueueSize metricsProvider.workerShutdownTimeoutMs

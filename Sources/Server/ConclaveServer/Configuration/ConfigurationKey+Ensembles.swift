@@ -8,14 +8,14 @@ extension ConfigurationKey {
     private static let kind: [ConfigurationKey] = [
         .member(
             "initLimit", .file, .number(\.initLimitTicks, 1...int32, unit: "ticks"), "required",
-            "ticks that servers have to find each other and to catch up"),
+            "ticks allowed for followers to connect to the leader and catch up"),
         .member(
             "syncLimit", .file, .number(\.syncLimitTicks, 1...int32, unit: "ticks"), "required",
             "ticks after which a silent server counts as dead"),
         .member(
             "conclave.leaderTimeout", .property,
             .number(\.leaderTimeoutMilliseconds, 0...int32, unit: "milliseconds, 0 off"), "800 ms",
-            "failover timeout: after how long a leader that hangs is replaced; 0 for `syncLimit`, as Apache's"),
+            "failover timeout: the time after which a hung leader is replaced; 0 uses `syncLimit`, as Apache does"),
         .member(
             "conclave.leaseTime", .property, .number(\.leaseMilliseconds, 0...1_000, unit: "milliseconds, 0 off"),
             "20 ms",
@@ -36,17 +36,18 @@ extension ConfigurationKey {
         ),
         .member(
             "leaderServes", .property, .word("no", \.leaderServesClients, sets: false), "`yes`",
-            "with `no`, and nothing but `no`, the leader serves no clients"),
+            "if the value is exactly `no`, the leader serves no clients"),
         .member(
             "readonlymode.enabled", .property, .flag(\.readOnlyModeEnabled), "`false`",
-            "without a quorum, answer reads of clients that accept old data. Apache takes this only as a Java property"),
+            "without a quorum, serve reads to clients that accept stale data. Apache accepts this only as a Java property"
+        ),
         .member(
             "localSessionsEnabled", .file, .flag(\.localSessionsEnabled), alone: noLocalSessions, "`false`",
-            "sessions stay with their server: cheaper, without ephemeral nodes, and over when the client changes servers"
+            "use local sessions, which are cheaper but cannot own ephemeral nodes or move to another server"
         ),
         .member(
             "localSessionsUpgradingEnabled", .file, .flag(\.localSessionsUpgradingEnabled), alone: noLocalSessions,
-            "`false`", "such a session becomes an ordinary one with its first ephemeral node"),
+            "`false`", "upgrade a local session to a global session when it creates an ephemeral node"),
         .file("electionAlg", .special(.electionAlgorithm), "3", "no other value is accepted"),
     ]
 
@@ -56,27 +57,27 @@ extension ConfigurationKey {
     private static let connections: [ConfigurationKey] = [
         .member(
             "observerMasterPort", .file, .optionalNumber(\.observerPort, unit: "a port"), "off",
-            "followers serve observers at this port, and observers look for one there before they take the leader. The same "
+            "followers serve observers on this port, and observers prefer them to the leader. Use the same value "
                 + "on all servers"),
         .member(
             "quorumListenOnAllIPs", .file, .flag(\.listensOnAllAddresses), "`false`",
             "listen for other servers at all addresses of the machine"),
         .member(
             "electionPortBindRetry", .property, .number(\.addressTries, 0...int32, unit: "tries"), "30",
-            "how often a server whose own address is not known yet tries to listen there again, a second apart; 0 for "
-                + "ever. Apache's default is 3"),
+            "how many times, a second apart, a server retries binding to its own address; 0 for "
+                + "no limit. Apache's default is 3"),
         .member(
             "multiAddress.enabled", .file, .flag(\.multipleAddressesEnabled), "`false`",
             "members may have several addresses"),
         .member(
             "cnxTimeout", .property, .number(\.connectTimeoutMilliseconds, 1...int32, unit: "milliseconds"), "5000 ms",
-            "how long connecting to an address of another server may take"),
+            "the connect timeout for each address of another server"),
         .member(
             "quorumCnxnTimeoutMs", .property, .optionalNumber(\.handshakeTimeoutMilliseconds, unit: "milliseconds"),
-            "`syncLimit`", "how long the greeting of an election connection may take"),
+            "`syncLimit`", "the timeout for the handshake on an election connection"),
         .member(
             "tcpKeepAlive", .property, .flag(\.keepsConnectionsAlive), "`false`",
-            "let the system probe idle connections"),
+            "enable TCP keepalive between servers"),
         .member(
             "fastleader.minNotificationInterval", .property,
             .number(\.minimumNotificationMilliseconds, 1...int32, unit: "milliseconds"), "200 ms",
@@ -84,11 +85,11 @@ extension ConfigurationKey {
         .member(
             "fastleader.maxNotificationInterval", .property,
             .number(\.maximumNotificationMilliseconds, 1...int32, unit: "milliseconds"), "60000 ms",
-            "longest such pause"),
+            "maximum backoff before a vote is sent again"),
         .member(
             "leader.maxTimeToWaitForEpoch", .property,
             .number(\.epochWaitMilliseconds, -1...int32, unit: "milliseconds, -1 off"), "1000 ms",
-            "how long a new leader waits for voters that look for another one; -1 for `initLimit`, Apache's default"),
+            "how long a new leader waits for voters that are still electing; -1 for `initLimit`, Apache's default"),
     ]
 
     private static let learners: [ConfigurationKey] = [
@@ -97,10 +98,11 @@ extension ConfigurationKey {
             "`initLimit`", "ticks in which a server tries to reach its leader"),
         .member(
             "leaderConnectDelayDuringRetryMs", .property,
-            .number(\.connectRetryMilliseconds, 0...int32, unit: "milliseconds"), "100 ms", "pause between two tries"),
+            .number(\.connectRetryMilliseconds, 0...int32, unit: "milliseconds"), "100 ms",
+            "the delay between attempts to connect to the leader"),
         .member(
             "commitLogCount", .property, .special(.committedLogCount), "500",
-            "transactions that servers keep in memory for others; at least 500"),
+            "recent transactions kept in memory for servers that catch up; at least 500"),
         .member(
             "snapshotSizeFactor", .property, .special(.snapshotSizeFactor), "0.33",
             "send logs if they are no larger than this share of a snapshot; 0 for always, below 0 for never"),

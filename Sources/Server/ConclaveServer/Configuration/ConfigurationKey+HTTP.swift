@@ -9,42 +9,45 @@ extension ConfigurationKey {
 
     fileprivate static let admin: [ConfigurationKey] = [
         .property(
-            "admin.enableServer", .special(.http(.enable)), "`true` beside another `admin.` key",
+            "admin.enableServer", .special(.http(.enable)), "`true` if another `admin.` key is set",
             "open the admin port. Apache's default is `true`; see [Console and admin port](AdminPort.md)"),
         .property(
             "admin.serverAddress", .optionalText(\.http.adminAddress), "`127.0.0.1`",
-            "its address. Apache's default is `0.0.0.0`"),
+            "the address on which the port listens. Apache's default is `0.0.0.0`"),
         .property(
-            "admin.serverPort", .number(\.http.adminPort, 0...65_535, unit: "a port"), "8080", "0 picks a free one"),
+            "admin.serverPort", .number(\.http.adminPort, 0...65_535, unit: "a port"), "8080",
+            "the port number; 0 picks a free port"),
         .property(
             "admin.idleTimeout", .number(\.http.idleMilliseconds, 1...int32, unit: "milliseconds"), "30000 ms",
-            "how long an HTTP connection may keep the server waiting"),
+            "the idle timeout of an HTTP connection"),
         .property("admin.commandURL", .special(.http(.commandPath)), "`/commands`", "the path of the commands"),
         .property(
             "admin.portUnification", .flag(\.http.unifiesPort), "`false`",
-            "take HTTPS too, with the stores of `ssl.quorum`"),
-        .property("admin.forceHttps", .flag(\.http.forcesTLS), "`false`", "take only HTTPS"),
+            "accept HTTPS too, with the stores of `ssl.quorum`"),
+        .property("admin.forceHttps", .flag(\.http.forcesTLS), "`false`", "accept only HTTPS"),
         .property(
-            "admin.needClientAuth", .flag(\.http.needsCertificate), "`false`", "take only HTTPS with a certificate"),
+            "admin.needClientAuth", .flag(\.http.needsCertificate), "`false`",
+            "accept only HTTPS with a client certificate"),
         .property(
             "admin.snapshot.enabled", .flag(\.http.allowsSnapshot), "`true`",
             "the super user may fetch snapshots and take backups"),
-        .property("admin.restore.enabled", .flag(\.http.allowsRestore), "`true`", "the super user may restore one"),
+        .property(
+            "admin.restore.enabled", .flag(\.http.allowsRestore), "`true`", "the super user may restore a snapshot"),
         .property(
             "admin.rateLimiterIntervalInMS", .limit(\.http.backupPauseMilliseconds, unit: "milliseconds"), "300000 ms",
-            "the least time between two snapshots, and between two restores"),
+            "the minimum time between two snapshots, and between two restores"),
     ]
 
     private static let console: [ConfigurationKey] = [
         .file(
             "conclave.console", .special(.http(.console)), "`write`",
-            "`write`: a signed-in user may change what the ACLs allow; `read`: nobody may; `off`: no console"),
+            "`write`: a signed-in user may change what the ACLs allow; `read`: read-only; `off`: no console"),
         .file(
             "conclave.consoleFrom", .special(.http(.consoleFrom)), "`loopback`",
             "`any` shows the console to other machines too"),
         .file(
             "conclave.httpHosts", .optionalText(\.http.hosts), "none",
-            "more names under which browsers reach this server, separated by commas"),
+            "additional host names under which browsers reach this server, separated by commas"),
     ]
 
     private static let prometheus: [ConfigurationKey] = [
@@ -53,10 +56,10 @@ extension ConfigurationKey {
             "`\(prometheusProvider)` opens a port with `/metrics`; see [Monitoring](Monitoring.md)"),
         .property(
             "metricsProvider.httpHost", .optionalText(\.http.metricsAddress), "`127.0.0.1`",
-            "its address. Apache's default is `0.0.0.0`"),
+            "the address on which the port listens. Apache's default is `0.0.0.0`"),
         .property(
             "metricsProvider.httpPort", .number(\.http.metricsPort, 0...65_535, unit: "a port"), "7000",
-            "0 picks a free one"),
+            "the port number; 0 picks a free port"),
         .property(
             "metricsProvider.exportJvmInfo", .flag(\.http.exportsProcess), "`true`",
             "publish the metrics that begin with `process_`"),
@@ -102,7 +105,7 @@ extension ConfigurationParser {
         let key = "metricsProvider.httpPort"
         if line(of: key) > 0, !configuration.http.exportsMetrics {
             let needed = "metricsProvider.className=\(ConfigurationKey.prometheusProvider)"
-            reader.warn(line(of: key), "\(key) has no effect: this counts only with \(needed)")
+            reader.warn(line(of: key), "\(key) has no effect: it applies only with \(needed)")
         }
     }
 }

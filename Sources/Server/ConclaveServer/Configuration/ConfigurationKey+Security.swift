@@ -12,20 +12,20 @@ extension ConfigurationKey {
             "secureClientPort", .special(.security(.port)), "none",
             "the port for clients with TLS. With it, `clientPort` may be left out; see [TLS and certificates](TLS.md)"),
         .file(
-            "secureClientPortAddress", .special(.security(.address)), "that of `clientPort`",
-            "its address. Apache's default is `0.0.0.0`"),
+            "secureClientPortAddress", .special(.security(.address)), "`clientPortAddress`",
+            "the address on which the port listens. Apache's default is `0.0.0.0`"),
         .property(
             "client.portUnification", .flag(\.security.unifiesClientPort), "`false`",
-            "`clientPort` takes clients with TLS too"),
+            "`clientPort` also accepts TLS connections"),
         .property(
             "client.certReload", .flag(\.security.clientKeys.reloads), "`true`",
-            "read the stores again when they change. Apache's default is `false`"),
+            "reload the key and trust stores when they change. Apache's default is `false`"),
         .file(
             "conclave.certReloadIntervalMs", .number(\.security.reloadMilliseconds, 10...int32, unit: "milliseconds"),
-            "10000 ms", "how often the files of all stores, the users and the login file are looked at"),
+            "10000 ms", "how often the stores, the users file and the login file are checked for changes"),
         .property(
             "X509AuthenticationProvider.superUser", .special(.security(.superSubject)), "none",
-            "the identity of the certificate that may do everything"),
+            "the certificate identity of the super user, whom no ACL restricts"),
         .file(
             "conclave.x509Identity", .special(.security(.identity)), "`subject`",
             "`uri`, `dns` or `email`: the first such subject alternative name (SAN) is a client's identity, if it has one"
@@ -39,7 +39,7 @@ extension ConfigurationKey {
             "with another value the server does not start"),
         .property(
             "ssl.clientHostnameVerification", .optionalText(\.security.clientKeys.clientHostVerification), "`false`",
-            "a client's certificate must be for the address that it connects from"),
+            "a client's certificate must match the address that it connects from"),
     ]
 
     private static let quorumTLS: [ConfigurationKey] = [
@@ -48,29 +48,29 @@ extension ConfigurationKey {
             "connect to other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"),
         .member(
             "portUnification", .property, .flag(\.security.unifiesPorts), "`false`",
-            "accept servers with and without TLS, while an ensemble changes over"),
+            "accept servers with and without TLS, while an ensemble migrates to TLS"),
         .property(
             "sslQuorumReloadCertFiles", .flag(\.security.quorumKeys.reloads), "`true`",
-            "read the stores again when they change. Apache's default is `false`"),
+            "reload the key and trust stores when they change. Apache's default is `false`"),
         .property(
             "ssl.quorum.clientHostnameVerification", .optionalText(\.security.quorumKeys.clientHostVerification),
-            "`true`", "the certificate of a connecting server must be for a host of its line `server.N`"),
+            "`true`", "the certificate of a connecting server must match a host in its `server.N` line"),
     ]
 
     private static let dialling: [ConfigurationKey] = [
         .file(
             "conclave.ssl.quorum.clientKeyStore.location", .optionalText(\.security.quorumKeys.clientKeyStore.location),
-            "the key store", "another key and certificate for connections to other servers"),
+            "the key store", "a separate key store for outgoing connections to other servers"),
         .property(
             "conclave.ssl.quorum.clientKeyStore.password", .optionalText(\.security.quorumKeys.clientKeyStore.password),
-            "none", "its password"),
+            "none", "that store's password"),
         .file(
             "conclave.ssl.quorum.clientKeyStore.passwordPath",
             .optionalText(\.security.quorumKeys.clientKeyStore.passwordPath), "none",
-            "a file with that password, which counts first"),
+            "a file that holds the store's password; it overrides `password`"),
         .file(
             "conclave.ssl.quorum.clientCertificateFile", .optionalText(\.security.quorumKeys.clientCertificateFile),
-            "none", "its certificate and chain, if that store has only the key"),
+            "none", "the certificate and its chain, if that store has only the key"),
     ]
 
     private static func stores(isForQuorum: Bool) -> [ConfigurationKey] {
@@ -87,20 +87,20 @@ extension ConfigurationKey {
                 "the key store's password"),
             .property(
                 prefix + "keyStore.passwordPath", .optionalText(\.security[quorum: isForQuorum].keyStore.passwordPath),
-                "none", "a file with that password, which counts first"),
+                "none", "a file that holds the store's password; it overrides `password`"),
             .property(
                 prefix + "keyStore.type", .optionalText(\.security[quorum: isForQuorum].keyStore.type), "none",
-                "`PEM`, `PKCS12` or `JKS`; the content of the file decides"),
+                "`PEM`, `PKCS12` or `JKS`; the actual format is detected from the file"),
             .property(
                 prefix + "trustStore.location", .optionalText(\.security[quorum: isForQuorum].trustStore.location),
                 "none", "the file with the trusted CA certificates"),
             .property(
                 prefix + "trustStore.password", .optionalText(\.security[quorum: isForQuorum].trustStore.password),
-                "none", "its password"),
+                "none", "that store's password"),
             .property(
                 prefix + "trustStore.passwordPath",
                 .optionalText(\.security[quorum: isForQuorum].trustStore.passwordPath), "none",
-                "a file with that password, which counts first"),
+                "a file that holds the store's password; it overrides `password`"),
             .property(
                 prefix + "trustStore.type", .optionalText(\.security[quorum: isForQuorum].trustStore.type), "none",
                 "as for the key store"),
@@ -109,10 +109,10 @@ extension ConfigurationKey {
                 "mutual TLS: whether the connecting side presents a certificate: `none`, `want` or `need`"),
             .property(
                 prefix + "protocol", .optionalText(\.security[quorum: isForQuorum].highestProtocol), "`TLSv1.3`",
-                "the highest version, unless the next key is given"),
+                "the highest TLS version, unless `enabledProtocols` is set"),
             .property(
                 prefix + "enabledProtocols", .optionalText(\.security[quorum: isForQuorum].enabledProtocols),
-                "`TLSv1.2,TLSv1.3`", "the versions; older ones are never spoken"),
+                "`TLSv1.2,TLSv1.3`", "the allowed TLS versions; versions before 1.2 are never used"),
             .property(
                 prefix + "ciphersuites", .optionalText(\.security[quorum: isForQuorum].cipherSuites),
                 "AES-GCM and ChaCha20 with ECDHE", "the cipher suites, by Java's names"),
@@ -134,35 +134,36 @@ extension ConfigurationKey {
     private static let logins: [ConfigurationKey] = [
         .file(
             "conclave.loginFile", .optionalText(\.security.loginFile), "none",
-            "a login file of Java. `conclave server` also finds it in `SERVER_JVMFLAGS`; see [SASL](SASLAndKerberos.md)"
+            "a JAAS login file. `conclave server` also finds it in `SERVER_JVMFLAGS`; see [SASL](SASLAndKerberos.md)"
         ),
         .file(
             "conclave.users", .optionalText(\.security.usersFile), "none",
             "a file with a line `NAME:PASSWORD` for each client, and `+NAME:PASSWORD` for a second password"),
         .property(
             "sasl.serverconfig", .optionalText(\.security.loginSection), "`Server`",
-            "the section of the login file with the clients"),
+            "the section of the login file that lists the clients' credentials"),
         .property(
             "authProvider.", .special(.security(.provider)), "none",
-            "Apache's class for `sasl` or `x509` allows that scheme in ACLs, also where nobody logs in by it"),
+            "Apache's class for `sasl` or `x509` allows that scheme in ACLs, even if no client can log in with it"),
         .property(
             "superUser", .special(.security(.superUser)), "none",
             "the SASL name of the super user, whom no ACL restricts"),
-        .property("superUser.", .special(.security(.superUser)), "none", "more such users"),
+        .property("superUser.", .special(.security(.superUser)), "none", "the SASL names of additional super users"),
         .property(
             "SASLAuthenticationProvider.superPassword", .optionalText(\.security.superPassword), "none",
             "the password of the user `super`, whom every `sasl` entry of an ACL matches"),
         .property(
             "allowSaslFailedClients", .flag(\.security.keepsFailedClients), "`false`",
-            "a client whose login fails goes on without an identity, unless SASL is demanded"),
+            "a client whose login fails continues without an identity, unless SASL is required"),
         .property(
             "security.auth_to_local", .optionalText(\.security.principalRules), "`DEFAULT`",
-            "the rules that make a short name of a Kerberos principal"),
+            "the rules that map a Kerberos principal to a short name"),
         .property(
-            "kerberos.removeHostFromPrincipal", .flag(\.security.removesHost), "`false`", "the identity has no `/HOST`"),
+            "kerberos.removeHostFromPrincipal", .flag(\.security.removesHost), "`false`",
+            "remove `/HOST` from a Kerberos identity"),
         .property(
             "kerberos.removeRealmFromPrincipal", .flag(\.security.removesRealm), "`false`",
-            "the identity has no `@REALM`"),
+            "remove `@REALM` from a Kerberos identity"),
     ]
 
     private static let quorumLogins: [ConfigurationKey] = [
@@ -170,13 +171,13 @@ extension ConfigurationKey {
             "quorum.auth.enableSasl", .file, .flag(\.security.offersLogin), "`false`",
             "let other servers log in by DIGEST-MD5"),
         .member(
-            "quorum.auth.learnerRequireSasl", .file, .flag(\.security.logsIn), "`false`", "log in at other servers"),
+            "quorum.auth.learnerRequireSasl", .file, .flag(\.security.logsIn), "`false`", "log in to other servers"),
         .member(
             "quorum.auth.serverRequireSasl", .file, .flag(\.security.requiresLogin), "`false`",
             "refuse servers that do not log in"),
         .member(
             "quorum.auth.server.saslLoginContext", .file, .optionalText(\.security.serverSection), "`QuorumServer`",
-            "the section of the login file with the other servers"),
+            "the section of the login file that lists the other servers' credentials"),
         .member(
             "quorum.auth.learner.saslLoginContext", .file, .optionalText(\.security.learnerSection), "`QuorumLearner`",
             "the section with this server's name and password"),
@@ -185,19 +186,19 @@ extension ConfigurationKey {
     private static let demands: [ConfigurationKey] = [
         .property(
             "enforce.auth.enabled", .flag(\.security.enforces), "`false`",
-            "serve only connections that have an identity of one of the next key's schemes"),
+            "serve only connections that have authenticated with one of `enforce.auth.schemes`"),
         .property(
             "enforce.auth.schemes", .optionalText(\.security.enforcedSchemes), "none",
-            "`x509`, `sasl`, or both with a comma. Anybody has an identity of `digest` or `ip`"),
+            "`x509`, `sasl`, or both separated by a comma. Any client can get a `digest` or `ip` identity"),
         .property(
             "sessionRequireClientSASLAuth", .flag(\.security.requiresSASL), "`false`",
-            "enforce `sasl` alone, whatever those two keys say"),
+            "require SASL; overrides the `enforce.auth` keys"),
         .file(
             "conclave.openNodes", .special(.security(.openNodes)), "`allow`",
-            "`allow`, `warn` of or `refuse` ACLs that give everybody more than reading"),
+            "`allow`, `warn` of or `refuse` ACLs that give every client more than read access"),
         .file(
             "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
-            "who is answered the four-letter words that tell sessions, paths, addresses or settings, or reset statistics"
+            "which clients may use the four-letter words that reveal sessions, paths, addresses or settings, or reset statistics"
         ),
         .member(
             "conclave.refuseUnlisted", .file, .special(.refuseUnlisted),
@@ -206,7 +207,7 @@ extension ConfigurationKey {
             "audit.enable", .flag(\.security.audits), "`false`", "write a line for each change, login and refusal"),
         .file(
             "conclave.auditFile", .optionalText(\.security.auditFile), "`audit.log` in `dataLogDir`",
-            "where to; `-` for the standard output"),
+            "the path of the audit log; `-` for the standard output"),
     ]
 }
 
@@ -224,7 +225,7 @@ extension ConfigurationKey {
             "quorum.auth.serverRequireSasl": "servers get in without a login",
             "ssl.crl": "revoked certificates get in", "ssl.quorum.crl": "revoked certificates get in",
             "ssl.ocsp": "no OCSP responder is asked", "ssl.quorum.ocsp": "no OCSP responder is asked",
-            "ssl.clientHostnameVerification": "a client's certificate counts from any address",
+            "ssl.clientHostnameVerification": "a client's certificate is accepted from any address",
             "conclave.openNodes": "clients may make nodes that everybody may change",
         ]
         return consequences[String(name.trimmingPrefix(prefix))].map { "; without it \($0)" } ?? ""

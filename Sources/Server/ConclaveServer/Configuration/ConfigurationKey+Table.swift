@@ -25,15 +25,15 @@ extension ConfigurationKey {
         .property("datadir.autocreate", .flag(\.createsDirectories), "`true`", "create missing directories"),
         .property(
             "db.autocreate", .flag(\.createsDatabase), "`true`",
-            "whether empty servers that hear of no history begin a new ensemble; a file `initialize` in `dataLogDir` lets an "
+            "whether empty servers start a new ensemble if no other server has data; a file `initialize` in `dataLogDir` lets an "
                 + "empty server vote in any case"),
         .file(
             "clientPort", .number(\.clientPort, 0...65_535, unit: "a port, 0 picks a free one"), "required",
             "the port for clients; 0 picks a free one"),
         .file(
             "clientPortAddress", .special(.clientAddress), "`127.0.0.1`",
-            "the address for clients, or a name: the server listens at every address of it. `0.0.0.0` or `::` for all of "
-                + "the machine's, which is Apache's default"),
+            "the address or host name for clients; all addresses of a name are used. `0.0.0.0` or `::` means all "
+                + "addresses of the machine, which is Apache's default"),
         .file(
             "clientPortListenBacklog", .optionalNumber(\.listenBacklog, unit: "connections"), "-1",
             "the listen backlog: connections that the system may hold before they are accepted"),
@@ -51,7 +51,7 @@ extension ConfigurationKey {
             "the shortest timeout of a session that is created at this server"),
         .file(
             "maxSessionTimeout", .bound(\.maximumSessionTimeoutMilliseconds), "20 ticks",
-            "the longest. A session keeps its timeout at other servers and when the limits change"),
+            "the longest session timeout. A session keeps its timeout at other servers and when the limits change"),
         .property(
             "nio.sessionlessCnxnTimeout", .number(\.sessionlessTimeoutMilliseconds, 1...int32, unit: "milliseconds"),
             "10000 ms", "how long a connection may stay without a session"),
@@ -60,7 +60,7 @@ extension ConfigurationKey {
     private static let storage: [ConfigurationKey] = [
         .property(
             "forceSync", .word("no", \.forceSync, sets: false), "`yes`",
-            "acknowledge writes only when they are on the disk. With `no`, and nothing but `no`, a crash of the machine "
+            "acknowledge writes only when they are on the disk. If the value is exactly `no`, a crash of the machine "
                 + "can lose them"),
         .property(
             "snapCount", .special(.snapshotEvery), "100000",
@@ -68,12 +68,14 @@ extension ConfigurationKey {
                 + "waits until it shortens a restart by a third"),
         .property(
             "snapSizeLimitInKb", .optionalKibibytes(\.snapshotEveryBytes), "4194304",
-            "KiB of log between two snapshots; 0 for no such rule"),
+            "KiB of log between two snapshots; 0 for no limit"),
         .file(
             "autopurge.purgeInterval", .special(.purgeInterval), "after each snapshot",
             "hours between removals of old files, or a number with `d`, `h`, `m` or `s`; 0 or less for never, "
                 + "Apache's default"),
-        .file("autopurge.snapRetainCount", .special(.retainedSnapshots), "3", "snapshots that stay; at least 3"),
+        .file(
+            "autopurge.snapRetainCount", .special(.retainedSnapshots), "3",
+            "the number of snapshots to keep; at least 3"),
         .property(
             "preAllocSize", .special(.preallocation), "4096",
             "KiB by which a log file grows; 0 for off. Apache's default is 65536"),
@@ -97,33 +99,33 @@ extension ConfigurationKey {
     private static let limits: [ConfigurationKey] = [
         .property(
             "jute.maxbuffer", .number(\.maximumFrameBytes, 1024...(int32 - 1024), unit: "bytes"), "1048575",
-            "bytes of the largest request; answers may be larger. Use the same value on all servers of an ensemble. Apache "
-                + "takes this only as a Java property"),
+            "the maximum request size in bytes; replies may be larger. Use the same value on all servers of an ensemble. Apache "
+                + "accepts this only as a Java property"),
         .file(
             "maxClientCnxns", .limit(\.maximumConnectionsPerAddress, unit: "connections, 0 for no limit"), "60",
-            "connections from one address; 0 for no limit"),
+            "the maximum number of connections from one address; 0 for no limit"),
         .property(
             "maxCnxns", .limit(\.maximumConnections, unit: "connections, 0 for no limit"), "0",
-            "connections in all; 0 for as many as there are file descriptors"),
+            "the maximum number of client connections; 0 for as many as there are file descriptors"),
         .property(
             "globalOutstandingLimit", .limit(\.outstandingRequestLimit, unit: "requests"), "1000",
             "requests in progress; beyond that, clients with unanswered requests wait, and only their pings are answered"
         ),
         .property(
             "request_throttle_max_requests", .limit(\.requestsInProgress, unit: "requests, 0 for no limit"), "0",
-            "requests in progress; while there are as many, only pings are answered. 0 for no such rule"),
+            "a hard limit on requests in progress; at the limit, only pings are answered. 0 for no limit"),
         .property(
             "throttled_op_wait_time", .limit(\.longestWaitMilliseconds, unit: "milliseconds, 0 for no limit"), "0",
-            "refuse a request with `ThrottledOp` if it has waited longer for that; 0 for never"),
+            "refuse a request with `ThrottledOp` if it was throttled for more milliseconds than this; 0 for never"),
         .property(
             "request_stale_latency_check", .flag(\.checksLateRequests), "`false`",
-            "close a connection whose request has waited longer for that than its session timeout"),
+            "close a connection whose request was throttled for longer than its session timeout"),
         .property(
             "request_throttle_drop_stale", .flag(\.dropsLateRequests), "`true`",
-            "with `false`, such a connection stays"),
+            "with `false`, a connection with such a stale request stays open"),
         .file(
             "conclave.maxSessions", .number(\.maximumSessions, 1...int32, unit: "sessions"), "4000000",
-            "sessions in all"),
+            "the maximum number of sessions"),
         .file(
             "conclave.maxWatchesPerConnection", .limit(\.maximumWatchesPerConnection, unit: "watches, 0 for no limit"),
             "0",
@@ -152,36 +154,39 @@ extension ConfigurationKey {
         .property(
             "connection_throttle_fill_time",
             .number(\.throttleFillMilliseconds, 1...int32, unit: "milliseconds"), "1 ms",
-            "how long it takes until tokens come back"),
+            "the interval at which the token bucket is refilled"),
         .property(
             "connection_throttle_fill_count",
-            .number(\.connectionThrottle.fillCount, 1...int32, unit: "clients"), "1", "how many come back then"),
+            .number(\.connectionThrottle.fillCount, 1...int32, unit: "clients"), "1",
+            "the number of tokens added by each refill"),
         .property(
             "connection_throttle_freeze_time",
             .number(\.throttleFreezeMilliseconds, -1...int32, unit: "milliseconds, -1 off"), "-1",
-            "turn clients away by chance, too, and judge so often how many; -1 for off"),
+            "also drop connections at random, and adjust the probability at this interval (ms); -1 for off"),
         .property(
             "connection_throttle_drop_increase", .share(\.connectionThrottle.dropIncrease), "0.02",
-            "how much the chance grows when no token is left"),
+            "how much the drop probability grows when no token is left"),
         .property(
             "connection_throttle_drop_decrease", .share(\.connectionThrottle.dropDecrease), "0.002",
-            "how much it falls when enough tokens are there"),
+            "how much the drop probability falls when enough tokens are available"),
         .property(
             "connection_throttle_decrease_ratio", .share(\.connectionThrottle.decreaseRatio), "0",
-            "the share of tokens that may be missing then"),
+            "the share of the bucket that may be empty while the drop probability still falls"),
         .property(
             "connection_throttle_weight_enabled", .flag(\.connectionThrottle.isWeighted), "`false`",
             "new sessions, renewed ones and local ones take different numbers of tokens"),
         .property(
             "connection_throttle_global_session_weight",
-            .number(\.connectionThrottle.globalWeight, 1...1_000, unit: "tokens"), "3", "for a new session"),
+            .number(\.connectionThrottle.globalWeight, 1...1_000, unit: "tokens"), "3",
+            "the tokens taken by a new session"),
         .property(
             "connection_throttle_renew_session_weight",
             .number(\.connectionThrottle.renewalWeight, 1...1_000, unit: "tokens"), "2",
-            "for a client that comes back"),
+            "the tokens taken by a client that reconnects"),
         .property(
             "connection_throttle_local_session_weight",
-            .number(\.connectionThrottle.localWeight, 1...1_000, unit: "tokens"), "1", "for a local session"),
+            .number(\.connectionThrottle.localWeight, 1...1_000, unit: "tokens"), "1",
+            "the tokens taken by a local session"),
     ]
 
     private static let access: [ConfigurationKey] = [
@@ -193,14 +198,14 @@ extension ConfigurationKey {
             "how often to look for empty containers and expired nodes"),
         .property(
             "znode.container.maxPerMinute", .number(\.containerMaximumPerMinute, 1...int32, unit: "nodes"), "10000",
-            "how many of them to delete in a minute"),
+            "the maximum number of containers and TTL nodes deleted per minute"),
         .property(
             "znode.container.maxNeverUsedIntervalMs", .special(.neverUsedContainers), "0",
             "delete a container that never had a child after this time; 0 for never"),
         .property("enforceQuota", .flag(\.enforcesQuota), "`false`", "refuse writes beyond a hard quota"),
         .property(
             "skipACL", .word("yes", \.skipsACL, sets: true), "`no`",
-            "with `yes`, and nothing but `yes`, access control lists are ignored"),
+            "if the value is exactly `yes`, ACLs are ignored"),
         .property(
             "DigestAuthenticationProvider.enabled", .flag(\.digestAuthenticationEnabled), "`true`",
             "allow `digest` authentication, with a name and a password"),
@@ -209,11 +214,11 @@ extension ConfigurationKey {
             "the digest of [the super user](ACLsAndAuditLog.md#the-super-user), whom no ACL restricts"),
         .property(
             "DigestAuthenticationProvider.digestAlg", .special(.digestAlgorithm), "`SHA1`",
-            "how a name and a password become an id: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. The same on all servers; "
-                + "ACLs made with another one let nobody in"
+            "the hash function for `digest` ids: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. Use the same on all servers; "
+                + "ACLs created with another function match no client"
         ),
         .file(
             "conclave.checkReadOnExistsAndEvents", .flag(\.checksReadOnExistsAndEvents), "`true`",
-            "`exists` and events need the right to read. `false` is what Apache 3.8.0 does"),
+            "`exists` and watch events need the read permission. `false` is what Apache 3.8.0 does"),
     ]
 }

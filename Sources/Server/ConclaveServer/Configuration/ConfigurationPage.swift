@@ -43,7 +43,7 @@ package enum ConfigurationPage {
         }
         lines += heading(withoutEffect)
         lines += [
-            "A server starts with these keys and warns of each, unless its value asks for nothing, as `false` does.",
+            "A server starts with these keys and warns of each, unless the value disables the feature, as `false` does.",
             "",
             "| Keys | What happens instead |", "|---|---|",
         ]
@@ -70,14 +70,14 @@ package enum ConfigurationPage {
     private static let form = [
         "", "A program that starts a server itself sets the same values as properties of `ServerConfiguration`.", "",
         "## Form of the file", "", "| The file | Means |", "|---|---|",
-        "| a key twice | The last line counts. |",
-        "| `zookeeper.` in front of a key, as Apache's Java properties have it | The same key, unless it also stands there without it. "
-            + "`skipACL`, `forceSync` and `leaderServes` have no effect then. |",
-        "| quotes around a value, or a comment behind it | They do not count, and the server says so. |",
+        "| a key twice | The last line wins. |",
+        "| `zookeeper.` in front of a key, as Apache's Java properties have it | The same key, unless the file also has the key without the prefix. "
+            + "`skipACL`, `forceSync` and `leaderServes` have no effect with the prefix. |",
+        "| quotes around a value, or a trailing comment | They are removed, with a warning. |",
         "| `dataDir` is the name of a folder that Apache's server made with those quotes or that comment | That folder is used. |",
         "| UTF-8, UTF-16 or ISO 8859-1; any kind of line end | All are read. |",
-        "| a value that makes no sense | The server does not start. For what Apache takes as a Java property, such as `snapCount`, it "
-            + "does: the default counts, with a warning, also where quotes or a comment spoil the value. |",
+        "| an invalid value | The server does not start. For a key that Apache reads as a Java property, such as `snapCount`, it "
+            + "warns and uses the default instead, also if quotes or a comment make the value invalid. |",
     ]
 
     private static let introductions = [

@@ -66,7 +66,7 @@ extension ConfigurationParser {
         _ settings: EnsembleSettings, _ list: ServerList, _ listReader: ValueReader
     ) throws(ZooKeeperError) {
         guard settings.initLimitTicks > 0 else {
-            throw missing("initLimit", "the ticks that servers have to find each other, for example 10")
+            throw missing("initLimit", "the ticks allowed for connecting to the leader and catching up, for example 10")
         }
         guard settings.syncLimitTicks > 0 else {
             throw missing("syncLimit", "the ticks after which a silent server counts as dead, for example 5")

@@ -19,13 +19,14 @@ extension ConfigurationParser {
             case "x509authenticationprovider": configuration.security.schemes.append(.x509)
             case "digestauthenticationprovider", "ipauthenticationprovider": break
             default:
-                let reason = "the schemes are world, auth, digest, ip, x509 and sasl; nobody gets in by another"
+                let reason =
+                    "the schemes are world, auth, digest, ip, x509 and sasl; no other scheme can authenticate a client"
                 reader.warn(setting.line, "\(setting.name) has no effect: \(reason)")
             }
         case .superSubject:
             configuration.security.superSubject = DistinguishedName.canonical(setting.value)
             guard configuration.security.superSubject == nil else { return }
-            reader.warn(setting.line, "\(setting.name) makes nobody the super user: it must look like CN=NAME,O=NAME")
+            reader.warn(setting.line, "\(setting.name) defines no super user: it must look like CN=NAME,O=NAME")
         case .identity:
             configuration.security.identityName = AlternativeName.Kind(rawValue: setting.value)
             guard ["subject", "uri", "dns", "email"].contains(setting.value) else {
@@ -62,7 +63,7 @@ extension ConfigurationParser {
         for (keys, isUsed) in [(security.clientKeys, security.servesTLS), (security.quorumKeys, usesQuorumKeys)]
         where !isUsed && keys.revocationLists ?? "false" != "false" {
             let key = keys.prefix + "crl"
-            let other = keys.prefix == "ssl." && usesQuorumKeys ? "; servers and HTTPS go by ssl.quorum.crl" : ""
+            let other = keys.prefix == "ssl." && usesQuorumKeys ? "; servers and HTTPS use ssl.quorum.crl" : ""
             reader.warn(line(of: key), "\(key) has no effect: no port uses the stores \(keys.prefix)…\(other)")
         }
     }
@@ -91,7 +92,7 @@ extension ConfigurationParser {
             throw KeyProblem("enforce.auth.enabled", "\(key) is missing: x509, sasl, or both")
         }
         if security.enforcedSchemes != nil, !security.enforces {
-            reader.warn(line(of: key), "\(key) has no effect: this counts only with enforce.auth.enabled=true")
+            reader.warn(line(of: key), "\(key) has no effect: it applies only with enforce.auth.enabled=true")
         }
         for scheme in required {
             switch scheme {
@@ -106,8 +107,8 @@ extension ConfigurationParser {
                     throw KeyProblem(key, "x509 needs a port with TLS that asks for certificates")
                 }
             case .digest where configuration.digestAuthenticationEnabled, .ip:
-                let reason = scheme == .ip ? "everybody has an address" : "any name and password make an identity"
-                reader.warn(line(of: key), "\(key): \(scheme.rawValue) keeps nobody out: \(reason)")
+                let reason = scheme == .ip ? "every client has an address" : "any name and password make an identity"
+                reader.warn(line(of: key), "\(key): \(scheme.rawValue) admits every client: \(reason)")
             default: throw KeyProblem(key, "this server has no scheme \(scheme.rawValue)")
             }
         }

@@ -48,7 +48,7 @@ struct ConfigurationParser {
     /// Records the line of a key, and warns if the key was given before.
     private mutating func note(_ entry: Properties.Entry) {
         if let earlier = lines.updateValue(entry.line, forKey: entry.key) {
-            reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) no longer counts")
+            reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) is ignored")
         }
     }
 
@@ -138,7 +138,7 @@ struct ConfigurationParser {
         }
         if configuration.skipsACL {
             reader.warn(
-                line(of: "skipACL"), "skipACL=yes: access control lists are ignored, everybody may do everything")
+                line(of: "skipACL"), "skipACL=yes: access control lists are ignored, every client has full access")
         }
         return (configuration, reader.warnings + (dynamicList?.reader.warnings ?? []))
     }
@@ -148,7 +148,7 @@ struct ConfigurationParser {
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError {
         if let unknown = unknownEntries.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
             let found =
-                "\(reader.mention(unknown.line)) says \(Self.visible(unknown.key)), and small letters, capitals and blanks count"
+                "\(reader.mention(unknown.line)) says \(Self.visible(unknown.key)), and keys are sensitive to case and spaces"
             return reader.error(at: unknown.line, "\(key) is missing: \(found)")
         }
         guard lines.count > unknownEntries.count else {
@@ -185,7 +185,7 @@ struct ConfigurationParser {
             // The digest is as sensitive as a password, so no message may include it.
             if !setting.value.contains(":") {
                 reader.warn(
-                    setting.line, "\(setting.name) makes nobody the super user: it must look like USER:BASE64-OF-HASH")
+                    setting.line, "\(setting.name) defines no super user: it must look like USER:BASE64-OF-HASH")
             }
             configuration.superDigest = setting.value.contains(":") ? setting.value : nil
         case .digestAlgorithm:

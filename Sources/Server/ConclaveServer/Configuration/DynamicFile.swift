@@ -14,18 +14,18 @@ struct DynamicFile {
     mutating func take(_ properties: Properties, versionIsAllowed: Bool) throws(ZooKeeperError) {
         for entry in properties.entries {
             if let earlier = lines.updateValue(entry.line, forKey: entry.key) {
-                reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) no longer counts")
+                reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) is ignored")
             }
             if ServerList.contains(key: entry.key) {
                 try list.take(entry, reader)
             } else if entry.key == "version" {
-                guard versionIsAllowed else { throw reader.bad(entry, "the version stands in the name of this file") }
+                guard versionIsAllowed else { throw reader.bad(entry, "the version is given by the name of this file") }
                 guard let version = Self.version(entry.value) else {
                     throw reader.bad(entry, "must be a hexadecimal number")
                 }
                 list.version = version
             } else {
-                throw reader.bad(entry, "only server., group. and weight. may stand in a file with a server list")
+                throw reader.bad(entry, "only server., group. and weight. are allowed in a file with a server list")
             }
         }
     }

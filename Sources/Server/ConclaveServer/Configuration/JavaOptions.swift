@@ -174,11 +174,11 @@ struct JavaOptions: Sendable {
             return parser.line(of: "conclave.loginFile") > 0 ? "conclave.loginFile counts" : nil
         }
         if Self.ofJava.contains(where: option.name.hasPrefix) {
-            return "there is no Java; TLS goes by the keys ssl.…, and Kerberos by KRB5_CONFIG"
+            return "there is no Java; TLS is configured by the keys ssl.…, and Kerberos by KRB5_CONFIG"
         }
         guard Self.isZooKeepers(option.name) else { return nil }
         let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
-        if let variable = parser.reader.origins[parser.line(of: name)] { return "\(variable) counts" }
+        if let variable = parser.reader.origins[parser.line(of: name)] { return "\(variable) takes precedence" }
         if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
         // The parser will warn about an unknown key when it receives the entry.
         guard let key = ConfigurationKey.find(option.name) else { return nil }

@@ -40,7 +40,7 @@ extension ServerConfiguration {
             // A wildcard `clientPortAddress` includes the listed host. Any other difference is only a warning, because
             // the two names may resolve to the same address.
             if settings.isChosen.clientAddress, !HostText.isWildcard(clientAddress), clientAddress != host {
-                warnings.append("\(line)the client address \(host) counts, not clientPortAddress=\(clientAddress)")
+                warnings.append("\(line)the client address \(host) is used, not clientPortAddress=\(clientAddress)")
             }
             clientPort = port
             clientAddress = host

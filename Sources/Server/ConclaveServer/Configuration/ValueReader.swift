@@ -82,7 +82,7 @@ struct ValueReader {
     /// Warns that a value breaks `rule` and that the default is used instead.
     mutating func warnOfDefault(_ setting: Setting, _ rule: String) {
         let isWrapped = setting.entry.bareValue != setting.value
-        let hint = isWrapped ? ", without quotes and without a comment behind it" : ""
+        let hint = isWrapped ? ", without quotes and without a trailing comment" : ""
         warn(setting.line, "\(setting.name)=\(setting.value) has no effect, the default counts: it \(rule)\(hint)")
     }
 
@@ -100,7 +100,9 @@ struct ValueReader {
         default:
             guard setting.reading == .property else { throw bad(setting.entry, "must be true or false") }
             let consequence = ConfigurationKey.consequence(without: setting.name)
-            warn(setting.line, "\(setting.name)=\(setting.value) counts as false: only true is true\(consequence)")
+            warn(
+                setting.line,
+                "\(setting.name)=\(setting.value) counts as false: only the value true enables it\(consequence)")
             return false
         }
     }
@@ -133,7 +135,7 @@ struct ValueReader {
         let words = setting.value.split(separator: ",").map { String($0.filter { !$0.isWhitespace }) }
         if words.contains("*") { return .all }
         for word in words where word.utf8.count != 4 {
-            warn(setting.line, "\(setting.name): \"\(word)\" is no word of four letters")
+            warn(setting.line, "\(setting.name): \"\(word)\" is not a four-letter word")
         }
         return .only(Set(words))
     }

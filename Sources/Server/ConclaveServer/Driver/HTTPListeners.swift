@@ -39,7 +39,7 @@ struct HTTPListeners: Sendable {
         }
         if let admin, !admin.isOnLoopback, !settings.needsCertificate {
             warnings.append(
-                "anybody on the network may ask at the admin port (admin.serverAddress, admin.needClientAuth)")
+                "any host on the network can query the admin port (admin.serverAddress, admin.needClientAuth)")
         }
         return warnings
     }

@@ -17,7 +17,7 @@ enum EnsembleStarter {
         while true {
             let result = Starter.start(configuration, seams)
             guard case .failure(let error) = result, waits(for: error, configuration, tries) else { return result }
-            if tries % 10 == 0 { seams.log.record(ServerEvent(.warning, "\(error); tried again every second")) }
+            if tries % 10 == 0 { seams.log.record(ServerEvent(.warning, "\(error); retrying every second")) }
             tries += 1
             for _ in 0..<10 {
                 guard !isCancelled() else { return result }

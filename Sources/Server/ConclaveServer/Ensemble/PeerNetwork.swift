@@ -201,7 +201,7 @@ final class PeerNetwork {
 
     private func refused(_ count: Int, _ errno: Errno) {
         guard let count = refusals.happened(count, now: loop.now) else { return }
-        delegate?.peerLogged(.warning, "refused \(count) connections of servers: \(errno)")
+        delegate?.peerLogged(.warning, "refused \(count) connections from servers: \(errno)")
     }
 
     private func accept(_ socket: Socket, _ peer: SocketAddress?, _ port: PeerPort) {

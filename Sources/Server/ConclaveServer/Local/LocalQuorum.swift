@@ -95,7 +95,7 @@ public final class LocalQuorum: Sendable {
                         id: ServerID(rawValue: Int64(number)), kind: number <= servers ? .participant : .observer,
                         ports: try LocalMember.Ports(), directory: "\(directory)/\(number)"))
             } catch {
-                throw ZooKeeperError(.systemError, message: "cannot reserve a port of loopback", underlying: error)
+                throw ZooKeeperError(.systemError, message: "cannot reserve a loopback port", underlying: error)
             }
         }
         do throws(EnsembleConfigurationError) {
@@ -215,7 +215,8 @@ public final class LocalQuorum: Sendable {
         let (member, severed) = try shared.change { state throws(ZooKeeperError) in
             guard let index = state.index(of: id) else { throw LocalQuorum.unknown(id) }
             guard case .down = state.members[index].phase, !state.isStopped else {
-                throw ZooKeeperError(.badArguments, message: "server \(id) runs already, or the quorum was stopped")
+                throw ZooKeeperError(
+                    .badArguments, message: "server \(id) is already running, or the quorum was stopped")
             }
             state.members[index].phase = .starting
             state.recoveryFailure = nil

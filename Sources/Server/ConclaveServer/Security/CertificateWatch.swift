@@ -41,7 +41,7 @@ struct CertificateWatch {
         }
         if let problem = change.problem {
             let what = change.isReloaded ? "one old store" : "the old stores"
-            events.append(ServerEvent(.warning, "\(store.name) connections go on with \(what): \(problem)"))
+            events.append(ServerEvent(.warning, "\(store.name) connections keep using \(what): \(problem)"))
         }
         return events
     }

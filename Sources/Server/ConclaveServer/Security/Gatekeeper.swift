@@ -102,7 +102,7 @@ struct Gatekeeper: Sendable {
                 guard context.trust.hasUnusedLists, let path = context.settings.trustStore?.path, !used.contains(path)
                 else { return nil }
                 return
-                    "\(path) revokes certificates, and they get in all the same: set \(context.settings.keyPrefix)crl=true"
+                    "\(path) revokes certificates, but they are still accepted: set \(context.settings.keyPrefix)crl=true"
             }
         ).sorted()
     }

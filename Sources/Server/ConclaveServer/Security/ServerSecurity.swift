@@ -71,9 +71,9 @@ struct ServerSecurity: Sendable {
         }
         guard access.logins.isEmpty, kerberos == nil else { return }
         let reason = "neither conclave.users nor the section \(section) of conclave.loginFile names a user"
-        if settings.requiredSchemes.contains(.sasl) { throw SecurityError("SASL is demanded, but \(reason)") }
+        if settings.requiredSchemes.contains(.sasl) { throw SecurityError("SASL is required, but \(reason)") }
         if passwords.hasSection || settings.schemes.contains(.sasl) || !settings.superUsers.isEmpty {
-            warnings.append("nobody gets in by SASL: \(reason)")
+            warnings.append("no client can log in with SASL: \(reason)")
         }
     }
 
@@ -124,7 +124,7 @@ struct ServerSecurity: Sendable {
     }
 
     private mutating func checkMode(of path: String) {
-        let warning = "\(path) holds a secret, and every user of this machine may read it; chmod o-r ends that"
+        let warning = "\(path) holds a secret, and every user of this machine may read it; restrict it with chmod o-r"
         if PrivateFile.stamp(path)?.isPublic == true, !warnings.contains(warning) { warnings.append(warning) }
     }
 }

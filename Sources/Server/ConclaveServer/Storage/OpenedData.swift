@@ -113,7 +113,7 @@ struct OpenedData {
             names.isEmpty || names.contains(where: { PrivateFile.stamp(folder + "/" + $0)?.isPublic == true })
         else { return nil }
         return
-            "every user of this machine may read the data in \(directory), whatever the ACLs say; chmod o-rx ends that"
+            "every user of this machine may read the data in \(directory), whatever the ACLs say; restrict it with chmod o-rx"
     }
 
     /// Returns whether `list` matches the configuration that the ensemble committed. The version alone is not enough,
@@ -143,7 +143,7 @@ struct OpenedData {
         guard case .damaged(let error, _) = found.soundness else { return }
         throw StorageError(
             error.code, file: error.file, offset: error.offset, error.finding,
-            advice: "Restore a backup; or, to go on without what is lost, run: " + found.lastResort)
+            advice: "Restore a backup; or, to continue without the lost data, run: " + found.lastResort)
     }
 
     /// Throws for load problems that would lose data if the server continued.

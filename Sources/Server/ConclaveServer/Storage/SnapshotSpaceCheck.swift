@@ -58,7 +58,8 @@ struct SnapshotSpaceCheck: Sendable {
         var disk = FileDisk()
         let kept = [FileName.damaged, FileName.replaced].map { directory + "/" + $0 }
             .filter { (try? disk.exists($0)) == true }
-        return kept.isEmpty ? "" : "; what was set aside can be moved to another disk: " + kept.joined(separator: ", ")
+        return kept.isEmpty
+            ? "" : "; these folders of old files can be moved to another disk: " + kept.joined(separator: ", ")
     }
 }
 

@@ -46,7 +46,7 @@ final class StorageWorker: Sendable {
     func send(_ request: StorageRequest) {
         let isTaken = (request.isBackground ? backgroundJobs : log).send(request)
         let hasEnded = isOver.load(ordering: .relaxed)
-        precondition(isTaken || hasEnded, "more requests for the disk than can be under way")
+        precondition(isTaken || hasEnded, "the queue of disk requests has overflowed")
     }
 
     /// Discards the queued requests and reports `.stopped`, without cleaning up any file.

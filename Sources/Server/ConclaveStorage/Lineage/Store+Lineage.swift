@@ -50,7 +50,7 @@ extension Store {
             if kept == nil, let member = try MemberRecord.read(in: directory.snapshots, &volume) {
                 data.recovered.warnings.append(
                     "\(directory.snapshots) holds the files of server \(member.server) of an ensemble; they begin a history "
-                        + "of their own now, with which the server cannot go back")
+                        + "of their own now, so the server cannot rejoin that ensemble")
             }
             try Decision.acceptLoss.remove(from: directory, &volume)
             (data.lineage.record, data.lineage.seed) = (record, random.next())
@@ -109,7 +109,7 @@ extension Store {
         StorageError(
             .layout, file: directory.snapshots,
             "these are the files of a member of an ensemble, and the configuration lists no other voter",
-            advice: "Put the server.N lines back; or, to go on alone for good, stop the other members and run: "
+            advice: "Put the server.N lines back; or, to continue alone permanently, stop the other members and run: "
                 + Decision.continueAlone.command(for: directory))
     }
 

@@ -35,7 +35,7 @@ extension LogDamage: CustomStringConvertible {
     var description: String {
         switch kind {
         case .header: "expected the header of a log (ZKLG, version 2, database 0), found something else"
-        case .hole: "expected an entry or zeros up to the end of the file, found zeros with other bytes behind them"
+        case .hole: "expected an entry or zeros up to the end of the file, found zeros followed by other bytes"
         case .badLength(let length): "expected the length of a transaction, found \(length)"
         case .cut(let missing): "the file ends inside an entry, \(missing) bytes are missing"
         case .badChecksum(let stored, let computed):
@@ -85,7 +85,7 @@ struct LogFileReader<D: Disk> {
             } catch {
                 throw StorageError(
                     .corrupt, file: path, offset: offset,
-                    "the entry's checksum is right, but it is no transaction that this release knows: \(error)")
+                    "the entry's checksum is right, but this release cannot decode its transaction: \(error)")
             }
         }
     }

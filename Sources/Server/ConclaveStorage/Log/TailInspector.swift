@@ -72,7 +72,7 @@ struct TailInspector<D: Disk> {
         }
         if let following = try firstEntry(behind: damage, before: end, &volume) {
             guard confirmed != nil else {
-                return .corrupt(error(damage, "a whole entry follows at byte \(following)"))
+                return .corrupt(error(damage, "an intact entry follows at byte \(following)"))
             }
             guard end - damage.offset <= Int64(LogFormat.maximumUnsyncedBytes) else {
                 return .corrupt(error(damage, "entries follow up to byte \(end), more than one write holds"))

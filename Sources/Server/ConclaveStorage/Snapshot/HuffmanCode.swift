@@ -79,7 +79,7 @@ struct HuffmanCode {
         var left = 1
         for length in 1..<16 {
             left = left * 2 - counts[length]
-            guard left >= 0 else { throw UnpackError("a code with more words than fit") }
+            guard left >= 0 else { throw UnpackError("an over-subscribed Huffman code") }
             if length < 15 {
                 offsets[length + 1] = offsets[length] + counts[length]
                 codes[length + 1] = (codes[length] + counts[length]) << 1
@@ -123,7 +123,7 @@ struct HuffmanCode {
             first = (first + count) << 1
             code <<= 1
         }
-        guard !isFull else { throw UnpackError("a code word that does not exist") }
+        guard !isFull else { throw UnpackError("an invalid Huffman code word") }
         return nil
     }
 }

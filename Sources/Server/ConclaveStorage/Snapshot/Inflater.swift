@@ -180,14 +180,14 @@ package struct Inflater {
             state = isLastBlock ? .trailer : .block
             return true
         }
-        guard symbol - 257 < Self.lengthBase.count else { throw UnpackError("a length that does not exist") }
+        guard symbol - 257 < Self.lengthBase.count else { throw UnpackError("an invalid length code") }
         guard let lengthBits = input.take(Self.lengthExtra[symbol - 257]) else { return false }
         guard let code = try distances.next(&input) else { return false }
-        guard code < Self.distanceBase.count else { throw UnpackError("a distance that does not exist") }
+        guard code < Self.distanceBase.count else { throw UnpackError("an invalid distance code") }
         guard let distanceBits = input.take(max(0, code / 2 - 1)) else { return false }
         let distance = Self.distanceBase[code] + distanceBits
         guard Int(distance) <= written else {
-            throw UnpackError("a repetition of what was never there")
+            throw UnpackError("a back-reference before the start of the data")
         }
         for _ in 0..<(Self.lengthBase[symbol - 257] + lengthBits) {
             write(window[(windowPosition - Int(distance)) & (window.count - 1)], &output)

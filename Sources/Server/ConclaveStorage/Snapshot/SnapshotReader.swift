@@ -100,7 +100,7 @@ struct SnapshotReader<D: Disk> {
             case .malformed(let error): throw input.error("a node cannot be read: \(error)")
             case .unplaced(let range):
                 let path = String(decoding: input.buffer[range], as: UTF8.self)
-                throw input.error("the node \(path.isEmpty ? "/" : path) has no parent, or is there twice")
+                throw input.error("the node \(path.isEmpty ? "/" : path) has no parent or is a duplicate")
             }
         }
     }

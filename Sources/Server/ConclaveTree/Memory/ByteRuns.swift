@@ -28,7 +28,7 @@ enum ByteRuns {
     /// Overwrites `target` with `source`, starting at `start`. The target must already be long enough.
     @inline(__always)
     static func copy(_ source: Span<UInt8>, into target: inout [UInt8], at start: Int) {
-        precondition(start >= 0 && target.count - start >= source.count, "a run leaves its block")
+        precondition(start >= 0 && target.count - start >= source.count, "the copy exceeds the target's bounds")
         guard !source.isEmpty else { return }
         // SAFETY: `destination` does not leave the closure.
         unsafe target.withUnsafeMutableBytes { destination in

@@ -5,7 +5,7 @@ package enum LoadProblem: Equatable, Sendable {
     /// A node refers to a key that is missing from the ACL table. Only the super user can access the node until its ACL
     /// is set again.
     case unknownACLKey(Int64)
-    /// A built-in node was missing and has been made.
+    /// A built-in node was missing and has been created.
     case missingBuiltInNode(NodePath)
     /// The number of nodes that were dropped because they had no parent, were duplicates or had an invalid path.
     case unplacedNodes(Int)
@@ -20,8 +20,8 @@ extension LoadProblem: CustomStringConvertible {
     package var description: String {
         switch self {
         case .unknownACLKey(let key): "the ACL table lacks the key \(key) that nodes refer to; they are locked"
-        case .missingBuiltInNode(let path): "the node \(path) was missing and has been made"
-        case .unplacedNodes(let count): "\(count) nodes have no parent, no valid path or stand there twice"
+        case .missingBuiltInNode(let path): "the node \(path) was missing and has been created"
+        case .unplacedNodes(let count): "\(count) nodes have no parent, have an invalid path or are duplicates"
         case .digestMismatch(let expected, let found): "the digest is \(found), the file says \(expected)"
         case .timeToLiveNodesWithoutExtendedTypes(let count):
             "\(count) nodes have a time to live, but extendedTypesEnabled is off: they would be lost"

@@ -150,7 +150,8 @@ package struct ConfigurationSource: Sendable {
             throw LoadedConfiguration.conflict(with: stored, in: files)
         }
         for member in declared.members where stored.member(member.id) != member {
-            warnings.append("server.\(member.id) is not so in \(files.main), which counts; reconfig changes that list")
+            warnings.append(
+                "server.\(member.id) differs from its entry in \(files.main), which counts; reconfig changes that list")
         }
         guard stored.member(me.id) != nil else {
             // Join with the stored list. In the configured list, servers that have not been added yet could form a

@@ -120,7 +120,7 @@ struct ServerEnvironment: Sendable {
                 let isSetting =
                     Self.imageLists.contains(name)
                     || Self.imageKeys.contains { $0.variable == name && $0.standard != variables[name] }
-                return isSetting ? file.map { "\(name) has no effect: \($0) counts" } : nil
+                return isSetting ? file.map { "\(name) has no effect: \($0) takes precedence" } : nil
             }
             if ["ZOO_LOG_DIR", "ZOO_LOG4J_PROP"].contains(name) {
                 return "\(name) has no effect: the log goes to the standard error output"

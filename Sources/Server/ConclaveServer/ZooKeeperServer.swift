@@ -16,8 +16,8 @@ import Synchronization
 public final class ZooKeeperServer: Sendable {
     /// Where the server keeps its data and where it listens.
     public let configuration: ServerConfiguration
-    /// The port for clients: the one configured, or the one that the system chose for port 0. It is ``securePort`` if the
-    /// server has no other.
+    /// The port for clients: the one configured, or the one that the system chose for port 0. It is ``securePort`` if
+    /// the server has no other.
     public let port: Int
     /// The port for clients that speaks only TLS; `nil` if there is none. Key `secureClientPort`.
     public let securePort: Int?

@@ -2,8 +2,8 @@ import ConclaveCore
 
 /// The settings of a ``Store``. The defaults match Apache ZooKeeper's, and its configuration keys are given in quotes.
 package struct StorageOptions: Sendable {
-    /// A snapshot is due after this many transactions, less up to one half of them chosen at random, so that the servers of
-    /// an ensemble do not all write theirs at once ("snapCount").
+    /// A snapshot is due after this many transactions, less up to one half of them chosen at random, so that the
+    /// servers of an ensemble do not all write theirs at once ("snapCount").
     package var snapshotEvery = 100_000
     /// A snapshot is due after this many bytes of log, reduced at random by up to one half. 0 disables the rule
     /// ("snapSizeLimitInKb").

@@ -38,7 +38,8 @@ final class PeerDial {
     /// - Parameters:
     ///   - timeoutMilliseconds: the connect timeout for each address.
     ///   - isAllowed: checked before an address is tried, and again when it has connected.
-    ///   - completion: gets the connection, or the reasons when no address is left. Never called from within ``start(_:)``.
+    ///   - completion: gets the connection, or the reasons when no address is left. Never called from within
+    ///     ``start(_:)``.
     init(
         loop: EventLoop, timeoutMilliseconds: Int64, isAllowed: @escaping (SocketAddress) -> Bool,
         completion: @escaping (Result<Found, Failure>) -> Void

@@ -75,7 +75,8 @@ extension LocalQuorum {
         server.resume()
     }
 
-    /// Stalls the disk of a server: the server runs on, and nothing more is written or synced until ``resumeDisk(of:)``.
+    /// Stalls the disk of a server: the server runs on, and nothing more is written or synced until
+    /// ``resumeDisk(of:)``.
     ///
     /// The other servers replace a stalled leader after two seconds. Killing and restarting the server ends the stall.
     public func stopDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.stopDisk() }

@@ -182,8 +182,8 @@ public final class LocalQuorum: Sendable {
         }
     }
 
-    /// Stops all servers in an orderly way, also those that are paused, and removes a temporary directory. May be called
-    /// repeatedly. Not affected by cancellation.
+    /// Stops all servers in an orderly way, also those that are paused, and removes a temporary directory. May be
+    /// called repeatedly. Not affected by cancellation.
     public func stop() async {
         shared.change { $0.isStopped = true }
         await withTaskGroup(of: Void.self) { group in

@@ -15,8 +15,8 @@ import ConclaveCore
 /// <dataLogDir>/version-2/conclave.confirmed, conclave.mending
 /// ```
 ///
-/// Zxids are lower-case hexadecimal without padding. A log is named after its first transaction, a snapshot after the last
-/// one it contains.
+/// Zxids are lower-case hexadecimal without padding. A log is named after its first transaction, a snapshot after the
+/// last one it contains.
 package enum FileName {
     package static let versionDirectory = "version-2"
     package static let acceptedEpoch = "acceptedEpoch"

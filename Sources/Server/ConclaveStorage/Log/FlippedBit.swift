@@ -1,7 +1,8 @@
 /// Finds out from two Adler-32 sums whether the bytes differ from the original in one bit.
 ///
-/// With `d` the difference of the byte and `m` its distance from the end, counted from 1, the low halves differ by `d` and
-/// the high halves by `m × d`, modulo the prime 65521. So `d` and `m` can be computed and checked against the bytes.
+/// With `d` the difference of the byte and `m` its distance from the end, counted from 1, the low halves differ by `d`
+/// and the high halves by `m × d`, modulo the prime 65521. So `d` and `m` can be computed and checked against the
+/// bytes.
 enum FlippedBit {
     private static let modulus: UInt64 = 65521
 

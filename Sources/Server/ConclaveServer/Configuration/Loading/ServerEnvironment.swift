@@ -10,7 +10,8 @@ import ConclaveCore
 ///
 /// An empty variable counts as one that is not set.
 ///
-/// - Source: `Dockerfile` and `docker-entrypoint.sh` of 31z4/zookeeper-docker 3.9, for the names and defaults of `ZOO_…`.
+/// - Source: `Dockerfile` and `docker-entrypoint.sh` of 31z4/zookeeper-docker 3.9, for the names and defaults of
+///   `ZOO_…`.
 struct ServerEnvironment: Sendable {
     /// A key and its value, with the name of the variable that set it.
     struct Assignment: Equatable {

@@ -1,8 +1,8 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The client's side of one session: where to connect, what to say, whom an answer belongs to and when to stop
-/// believing.
+/// The client-side state machine of one session. It chooses servers, encodes requests, matches replies to callers, and
+/// decides when the session may have expired.
 ///
 /// ```
 /// idle ─ start ─► resolving ─► connecting ─► handshaking ─► established ─ close ─► closing ─► over
@@ -11,11 +11,11 @@ import ConclaveWire
 ///                   └─ waiting (back-off) ◄─┘
 /// ```
 ///
-/// A value without clock, socket or task. The driver reports what happened together with the moment, performs the
-/// actions in order and sends the output.
+/// The machine has no clock, socket or task. Its driver reports each event with the current time, performs the
+/// resulting actions in order, and sends the output.
 ///
-/// What a lost connection does: requests that were sent fail with `connectionLoss`, their outcome unknown. Requests
-/// that were not sent wait for the next connection. Watches stay and are armed again before anything else is asked.
+/// When the connection is lost, requests in flight fail with `connectionLoss` and their outcome is unknown. Unsent
+/// requests wait for the next connection. Watches are kept, and are restored before those requests are sent.
 ///
 /// Source: ClientProtocol.md, sections 2, 3, 9.3, 12 and 14.
 package struct SessionMachine: Sendable {
@@ -34,23 +34,24 @@ package struct SessionMachine: Sendable {
     package let chroot: Chroot
 
     var phase = Phase.idle
-    /// What users are told.
+    /// The status that is reported to the user.
     package internal(set) var status = SessionStatus.connecting
     var actions: [SessionAction] = []
     var journal: SessionJournal
 
-    // The session.
+    // The session's id and password, or `.none` until a server has assigned them.
     package internal(set) var identity: SessionIdentity { didSet { journal.session = identity.session } }
-    /// The newest state that this client has heard of: it goes to no server that is behind it.
+    /// The highest zxid in any reply or watch event. A server that is behind this zxid refuses the client's connection.
     package internal(set) var lastZxidSeen = Zxid.zero
-    /// The newest state that an answer has shown. What has changed since, watches that are armed again must tell.
+    /// The highest zxid in any reply. After reconnecting, restored watches fire for changes newer than this zxid.
     var lastZxidAnswered = Zxid.zero
     /// Whether a server ever accepted this session.
     var wasEstablished = false
-    /// Whether that server had a quorum; without one the session exists nowhere else.
+    /// Whether a server with a quorum has accepted this session. If not, the session exists on one read-only server at
+    /// most.
     var hasSeenQuorum: Bool
     var hold: HoldWindow
-    /// The end of the hold window that has been reported.
+    /// The last end of the hold window for which `holdLapsed` was emitted, so that each lapse is reported once.
     var lapseReported = Instant.start
     /// Whether a server has answered a request or a ping of this session.
     var hasBeenAnswered = false
@@ -58,9 +59,8 @@ package struct SessionMachine: Sendable {
     var watches: SessionWatches
     var authentication: Authentication
 
-    // The connection.
     var servers: ServerSelector
-    /// Numbers connections.
+    /// The number of the current connection. Events that carry any other number are stale and are ignored.
     var link: UInt32 = 0
     var decoder = FrameDecoder(maximumBytes: SessionMachine.handshakeBytes)
     var login: PendingLogin?
@@ -82,12 +82,13 @@ package struct SessionMachine: Sendable {
         authentication = Authentication(options.credentials)
     }
 
-    /// The longest answer to the request for a session; the usual one has 37 bytes. A peer of another kind is found out by it.
+    /// The size limit for the reply to a connect request, which normally has 37 bytes. The low limit quickly exposes a
+    /// peer that speaks another protocol.
     static let handshakeBytes = 1_024
 
     // MARK: What the driver reads
 
-    /// Moves the actions that have collected to the end of `actions`.
+    /// Moves the pending actions to the end of `actions`.
     @inline(__always)
     package mutating func takeActions(into actions: inout [SessionAction]) {
         if actions.isEmpty {
@@ -98,39 +99,41 @@ package struct SessionMachine: Sendable {
         }
     }
 
-    /// Whether there is something to send on the present connection.
+    /// Whether there are bytes to send on the current connection.
     package var hasOutput: Bool { requests.hasOutput }
 
-    /// Takes what has happened since the last call, in order. After the session's end nothing comes any more.
+    /// Returns the lifecycle events since the last call, in order. No events follow the end of the session.
     package mutating func takeEvents(now: Instant) -> [ClientEvent] { journal.take(holds: now < hold.validUntil) }
 
-    /// The shortest that a server has told for this session; what is asked for before that.
+    /// The shortest timeout that a server has granted for this session, or the requested timeout before the first
+    /// handshake.
     package var timeoutMilliseconds: Int32 { keepAlive.timeoutMilliseconds }
 
-    /// The present connection.
+    /// The number that identifies the current connection.
     package var currentLink: UInt32 { link }
 
-    /// Exchanges what is to be sent for an empty buffer, which is then filled.
+    /// Moves the pending output into `buffer`, and reuses the old storage of `buffer` for later output.
     package mutating func takeOutput(into buffer: inout [UInt8]) {
-        // The question goes behind everything else.
+        // Append the ping confirmation request after all other pending requests.
         if isEstablished, keepAlive.takeConfirmationRequest() {
             requests.write(xid: ReservedXid.confirmation, PingConfirmation.question)
         }
         requests.takeOutput(into: &buffer)
     }
 
-    /// Whether the session is over, and why.
+    /// The reason why the session ended, or `nil` if it has not ended.
     package var end: SessionEnd? {
         if case .over(let end) = phase { end } else { nil }
     }
 
-    /// See ``HoldWindow/validUntil``.
+    /// The time until which the session is certain not to have expired; see ``HoldWindow``.
     package var validUntil: Instant { hold.validUntil }
 
-    /// Whether the window counts from the last answered ping, because the last server has said that it confirms pings.
+    /// Whether the most recent server has given a ``PingConfirmation``, so that each ping reply extends the hold window
+    /// immediately.
     package var confirmsPings: Bool { hold.isConfirming }
 
-    /// How many watchers there are.
+    /// The number of registered watchers.
     package var watcherCount: Int { watches.count }
 
     var isEstablished: Bool { if case .established = phase { true } else { false } }

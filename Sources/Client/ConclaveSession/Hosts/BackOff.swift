@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// How long to wait before the next attempt to connect.
+/// Computes the exponential backoff between connection attempts.
 ///
-/// The first round through all servers is made without waiting, so that the loss of one server costs one attempt. After
-/// a round without success the pause grows from 50 ms to a second; each pause is drawn from the upper half of its
-/// range, so that the clients of a fallen server do not come back in step.
+/// The first round through all servers has no delay, so that losing one server costs only one attempt. After each
+/// failed round the delay doubles, from 50 ms up to one second. Each delay is drawn at random from the upper half of
+/// its range, so that the clients of a failed server do not all reconnect at the same time.
 package struct BackOff: Equatable, Sendable {
     package static let firstMilliseconds: Int64 = 50
     package static let maximumMilliseconds: Int64 = 1_000
-    /// A connection that lived for so long counts as a success.
+    /// A connection that lasted at least this long counts as a success and resets the backoff.
     package static let soundAfterMilliseconds: Int64 = 1_000
 
     /// Failed attempts since the last success.
@@ -18,12 +18,12 @@ package struct BackOff: Equatable, Sendable {
 
     package mutating func failed() { failures = min(failures + 1, 1 << 20) }
 
-    /// - Parameter lived: how long the connection that is gone had been there.
+    /// Records a lost connection that had been open for `lived` milliseconds.
     package mutating func lost(after lived: Int64) {
         failures = lived >= Self.soundAfterMilliseconds ? 0 : failures + 1
     }
 
-    /// The pause before the next attempt in milliseconds, 0 for at once.
+    /// Returns the delay before the next attempt in milliseconds, or 0 to connect immediately.
     package func delay(hosts: Int, using random: inout SeededRandom) -> Int64 {
         let rounds = failures / max(hosts, 1)
         // Only the first attempt of a round waits.

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// One server as the user named it.
+/// The host and port of one server, as written in the connect string.
 package struct HostAddress: Hashable, Sendable, CustomStringConvertible {
-    /// A name or a number, IPv6 without brackets.
+    /// A host name or an IP address. IPv6 addresses have no brackets.
     package let host: String
     package let port: UInt16
 
@@ -14,12 +14,13 @@ package struct HostAddress: Hashable, Sendable, CustomStringConvertible {
     package var description: String { (host.contains(":") ? "[" + host + "]" : host) + ":" + String(port) }
 }
 
-/// `host:port,host:port/chroot`, as every ZooKeeper client takes it.
+/// A parsed connect string in ZooKeeper's usual format, `host:port,host:port/chroot`.
 ///
-/// Ports default to 2181; IPv6 numbers stand in brackets, or bare without a port; a chroot of `/` means none.
+/// Ports default to 2181. An IPv6 address needs brackets only if a port follows it. A chroot of `/` is the same as no
+/// chroot.
 package struct ConnectString: Equatable, Sendable {
     package static let defaultPort: UInt16 = 2181
-    /// More servers than this in one string are a mistake.
+    /// A connect string with more servers than this is rejected.
     package static let maximumHosts = 1024
 
     package let hosts: [HostAddress]
@@ -66,7 +67,7 @@ package struct ConnectString: Equatable, Sendable {
             port = number
             host = entry[..<colon]
         } else if entry.contains(":") {
-            // Several colons without brackets: a bare IPv6 number, perhaps with an interface.
+            // Several colons without brackets must be a bare IPv6 address, optionally followed by `%interface`.
             let number = entry.prefix { $0 != "%" }
             guard number.allSatisfy({ $0.isHexDigit || $0 == ":" || $0 == "." }) else { return nil }
         }

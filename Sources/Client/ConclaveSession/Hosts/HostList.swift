@@ -1,12 +1,12 @@
 import ConclaveCore
 
-/// The servers in the order in which they are tried: shuffled once, then round and round.
+/// The servers that a client can connect to. The list is shuffled once and then tried round-robin.
 package struct HostList: Sendable {
     private let hosts: [HostAddress]
     private var next = 0
-    /// What is handed out next, out of turn.
+    /// The index of a server to try next, overriding the round-robin order.
     private var chosen: Int?
-    /// A server that was found to hang, and until when it is passed over.
+    /// A server that was found to hang, and the time until which it is skipped.
     private var avoided: (index: Int, until: Instant)?
 
     private static let avoidedMilliseconds: Int64 = 30_000
@@ -19,38 +19,39 @@ package struct HostList: Sendable {
 
     package var count: Int { hosts.count }
 
-    /// The server that was handed out last.
+    /// The server that `takeNext` returned most recently.
     package var current: HostAddress { hosts[(next + hosts.count - 1) % hosts.count] }
 
-    /// The server to try now; moves on.
+    /// Returns the next server to try and advances the list.
     package mutating func takeNext() -> HostAddress {
         defer { next = (next + 1) % hosts.count }
         return hosts[next]
     }
 
-    /// The same, but a server that has hung lately has no turn in the first round of a search.
+    /// Returns the next server to try. The first round of attempts skips a server that hung recently.
     mutating func takeNext(isFirstRound: Bool, now: Instant) -> HostAddress {
         if let index = chosen.take() { next = index }
         if let avoided, avoided.index == next, isFirstRound, now < avoided.until { _ = takeNext() }
         return takeNext()
     }
 
-    /// The current server hangs, and `host` is handed out next.
+    /// Marks the current server as hung, and makes `host` the next server to try.
     mutating func replace(with host: HostAddress, now: Instant) {
         avoided = ((next + hosts.count - 1) % hosts.count, now.advanced(byMilliseconds: Self.avoidedMilliseconds))
         chosen = hosts.firstIndex(of: host)
     }
 
-    /// The current server has given a session.
+    /// Stops avoiding the current server, because it has just accepted the session.
     mutating func trustCurrent() { if avoided.map({ hosts[$0.index] }) == current { avoided = nil } }
 
-    /// The server so many steps after the current one, without moving on; `nil` when that is the current one again.
+    /// Returns the server `steps` positions after the current server, without advancing the list. Returns `nil` if that
+    /// position wraps around to the current server.
     package func other(_ steps: Int) -> HostAddress? {
         let steps = steps % hosts.count
         return steps == 0 ? nil : hosts[(next + hosts.count - 1 + steps) % hosts.count]
     }
 
-    /// Makes `host` the one that is handed out next.
+    /// Makes `host` the next server to try.
     package mutating func prefer(_ host: HostAddress) {
         guard let index = hosts.firstIndex(of: host) else { return }
         next = index

@@ -1,20 +1,21 @@
 import ConclaveCore
 
-/// Where a session connects next, and when: hosts, their addresses, and the backoff between rounds.
+/// Chooses the host and address that a session connects to next, and the backoff before that attempt.
 struct ServerSelector: Sendable {
-    /// For the server that has just closed the connection: its machine may be about to go silent.
+    /// The timeout for reconnecting to the server that has just closed the connection. It is short because that
+    /// server's host may be about to stop responding.
     private static let returnMilliseconds: Int64 = 500
 
     private(set) var hosts: HostList
     private var random: SeededRandom
     private var backOff = BackOff()
-    /// The present attempt is at the server that has just closed the connection.
+    /// Whether the current attempt is a reconnect to the server that has just closed the connection.
     private var isReturning = false
-    /// Numbers attempts to resolve, so that late answers are known as such.
+    /// The number of the current name lookup. It lets the session ignore late results of earlier lookups.
     private(set) var attempt: UInt32 = 0
-    /// Addresses of the present host that have not been tried, as positions in the driver's list.
+    /// The untried addresses of the current host, as indices into the driver's list of resolved addresses.
     private var addresses: [Int] = []
-    /// How long that list is, and the position of the present connection's address.
+    /// The number of addresses that the current host resolved to. `address` is the index of the address in use.
     private var addressCount = 0
     private var address = 0
 
@@ -26,11 +27,12 @@ struct ServerSelector: Sendable {
     var current: HostAddress { hosts.current }
     var hasTriedAll: Bool { backOff.failures >= hosts.count }
     var hasAddressesLeft: Bool { !addresses.isEmpty }
-    /// Where else to go: the other hosts, or another address of the only one.
+    /// The number of failover targets: the other hosts or, if there is only one host, at most one of its other
+    /// addresses.
     var alternativeCount: Int { hosts.count > 1 ? hosts.count - 1 : min(addressCount - 1, 1) }
 
-    /// One attempt may take the session's timeout divided by the number of servers, but at least 200 ms; a second as
-    /// long as there is no session that time could cost.
+    /// Returns the deadline for a connection attempt: the session timeout divided by the number of servers, but at
+    /// least 200 ms. The minimum is one second while there is no session yet that could expire during a slow attempt.
     func deadline(timeoutMilliseconds: Int32, hasSession: Bool, now: Instant) -> Instant {
         let share = max(Int64(timeoutMilliseconds) / Int64(hosts.count), hasSession ? 200 : 1_000)
         return now.advanced(byMilliseconds: isReturning ? min(share, Self.returnMilliseconds) : share)
@@ -53,7 +55,8 @@ struct ServerSelector: Sendable {
         return addresses.popLast()
     }
 
-    /// The first round through all servers begins after an attempt to return.
+    /// Counts a failed attempt towards the backoff. A failed reconnect to the previous server does not count, so that a
+    /// full round through all servers still follows without delay.
     mutating func attemptFailed() { if !exchange(&isReturning, with: false) { backOff.failed() } }
 
     mutating func established() {
@@ -61,7 +64,9 @@ struct ServerSelector: Sendable {
         addresses = []
     }
 
-    /// - Parameter mayReturn: the same server is the best guess, if the connection was sound.
+    /// Records the loss of an established connection.
+    ///
+    /// - Parameter mayReturn: whether to retry the same server first, provided that the connection was stable.
     mutating func lost(afterMilliseconds lived: Int64, mayReturn: Bool) {
         backOff.lost(after: lived)
         isReturning = mayReturn && backOff.failures == 0 && hosts.count > 1
@@ -70,7 +75,8 @@ struct ServerSelector: Sendable {
 
     mutating func prefer(_ host: HostAddress) { hosts.prefer(host) }
 
-    /// The present server hangs. `other` is `nil` for another address of the same host.
+    /// Fails over from the current server, which hangs, to `other`. If `other` is `nil`, the session tries another
+    /// address of the same host.
     mutating func leave(for other: HostAddress?, isEstablished: Bool, now: Instant) {
         if let other {
             hosts.replace(with: other, now: now)

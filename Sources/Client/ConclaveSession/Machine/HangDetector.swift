@@ -1,24 +1,26 @@
 import ConclaveCore
 
-/// Tells a server that hangs from one that is busy or far away, for a client that has others to go to.
+/// Distinguishes a hung server from a busy or distant one, so that a client with other servers can fail over early.
 ///
 /// ```
 /// listening ─ silence ─▶ heartbeat ─ no answer ─▶ check the server ─ no answer ─▶ check the others ─ one answers ─▶ leave
 /// ```
 ///
-/// Silence on a connection proves nothing: Apache's servers answer in order, behind a write that may wait for a slow disk. A check
-/// is a four-letter word on a connection of its own, which every server that runs answers at once. And the server is only left
-/// while another one does answer, or the fault may lie with this client's machine or network.
+/// Silence on a connection proves nothing, because Apache's servers reply in order and a write may be waiting for a
+/// slow disk. The detector therefore sends a *check*: a four-letter word on a separate connection, which any running
+/// server answers immediately. The client leaves its server only if another server (the *witness*) does answer a check.
+/// Otherwise the fault may lie with the client's own host or network.
 struct HangDetector: Sendable {
     enum Order: Equatable {
         case heartbeat
-        /// Of the present server, or of the one so many places behind it in the list.
+        /// Check the server that is `step` positions after the current server in the host list. Step 0 is the current
+        /// server.
         case check(id: UInt32, step: Int)
         case leave(step: Int)
     }
 
     private struct Check: Sendable {
-        /// Of the check of the present server; those of the others follow.
+        /// The id of the check sent to the current server. Checks sent to other servers use the ids that follow it.
         let id: UInt32
         let began: Instant
         var askedOthers = 0
@@ -30,13 +32,15 @@ struct HangDetector: Sendable {
         case checking(Check)
     }
 
-    /// Together 1.1 s of silence. A server that pauses for 0.7 s is never left.
+    /// The timeouts of the listening, suspecting and checking stages. They add up to 1.1 s of silence. The client never
+    /// leaves a server that pauses for only 0.7 s.
     private static let (quietMilliseconds, answerMilliseconds, checkMilliseconds): (Int64, Int64, Int64) = (
         400, 250, 450
     )
-    /// How long each check has for itself, and how many other servers are asked.
+    /// The delay before the next server is checked, and the maximum number of other servers to check.
     private static let (headStartMilliseconds, witnessLimit) = (Int64(150), 4)
-    /// A tunnel may have one queue for all connections, so that a check waits behind the client's own requests: at 1 Mbit/s.
+    /// The assumed upload speed, 1 Mbit/s. A tunnel may share one queue between all connections, so a check needs extra
+    /// time in case it is queued behind the client's own requests.
     private static let uploadedBytesPerMillisecond = 125
     /// How long a driver waits for the answer to a check.
     static let longestCheckMilliseconds: Int64 = 5_000
@@ -48,16 +52,20 @@ struct HangDetector: Sendable {
     private var heardAt = Instant.start
     private var isConnecting = true
     private var heartbeatSentAt: Instant?
-    /// The shortest time in which the server has answered; 0 while a session is asked for.
+    /// The shortest round-trip time measured on this connection. It is 0 during the handshake.
     private var roundTripMilliseconds: Int64 = 0
-    /// Checks in a row that have shown no hang. Each doubles the pause, or a slow server would be flooded with them.
+    /// The number of consecutive checks that found no hang. Each one doubles the delay before the next check, so that a
+    /// slow server is not flooded with checks.
     private var acquittals = 0
-    /// Attempts that were given up since the last session. Each doubles the time, or a distant server would never be reached.
+    /// The number of connection attempts abandoned since the last successful handshake. Each one doubles the time
+    /// allowed for the next attempt, so that a distant server is reached eventually.
     private var abandoned = 0
 
     // MARK: Events
 
-    /// - Parameter others: how many servers there are besides.
+    /// Starts monitoring a new connection attempt.
+    ///
+    /// - Parameter others: the number of other servers to fail over to. If it is 0, detection is off.
     mutating func dialled(others: Int, now: Instant) {
         (self.others, isConnecting, heartbeatSentAt, roundTripMilliseconds) = (others, true, nil, 0)
         (heardAt, acquittals) = (now, 0)
@@ -82,23 +90,23 @@ struct HangDetector: Sendable {
         roundTripMilliseconds = min(roundTripMilliseconds, now.milliseconds(since: sentAt))
     }
 
-    /// - Returns: whether one was awaited.
+    /// Records a heartbeat reply. Returns `false` if no heartbeat was outstanding.
     mutating func heartbeatAnswered(now: Instant) -> Bool {
         guard let sentAt = heartbeatSentAt.take() else { return false }
         answered(sentAt: sentAt, now: now)
         return true
     }
 
-    /// A server has answered a check.
+    /// Records that a server has answered the check with this id.
     ///
-    /// - Parameter sentBytes: of the requests that the present server has not answered.
+    /// - Parameter sentBytes: the total size of the requests that the current server has not answered yet.
     mutating func checked(_ id: UInt32, sentBytes: Int, now: Instant) {
         guard case .checking(var check) = stage, id &- check.id <= check.askedOthers else { return }
         guard id != check.id else { return acquit(now: now) }
         guard check.witness == nil else { return }
         check.witness = Int(id &- check.id)
         stage = .checking(check)
-        // What has delayed this answer may delay the other one, too.
+        // Whatever delayed the witness's reply may also delay the current server's reply, so allow time for that.
         let patience =
             isConnecting ? Self.answerMilliseconds << abandoned : Self.checkMilliseconds + 4 * roundTripMilliseconds
         let upload = Int64(sentBytes / Self.uploadedBytesPerMillisecond)
@@ -108,11 +116,13 @@ struct HangDetector: Sendable {
             now.advanced(byMilliseconds: now.milliseconds(since: check.began) / 2))
     }
 
-    /// To be called at ``deadline``. Each stage counts from when it began, so that a client that has paused itself blames nobody.
+    /// Advances to the next stage. Call this when ``deadline`` has passed. Each stage's timeout starts when the stage
+    /// is entered, so that a pause of the client process is not blamed on the server.
     ///
     /// - Parameters:
-    ///   - awaitsAnswer: the server owes one.
-    ///   - idleMilliseconds: after how long a client that awaits nothing sends a heartbeat; `nil` if none may be sent.
+    ///   - awaitsAnswer: whether the client is waiting for a reply from the server.
+    ///   - idleMilliseconds: how long an idle client waits before it sends a heartbeat, or `nil` if heartbeats are not
+    ///     allowed.
     mutating func tick(awaitsAnswer: Bool, idleMilliseconds: Int64?, now: Instant) -> Order? {
         switch stage {
         case .off: return nil

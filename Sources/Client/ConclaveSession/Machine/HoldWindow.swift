@@ -1,82 +1,88 @@
 import ConclaveCore
 
-/// Until when this client may believe that its session lives.
+/// Computes the time until which the client can be sure that its session has not expired.
 ///
 /// ```
-/// validUntil = when the servers began to count at the earliest + negotiated timeout − margin
+/// validUntil = earliest possible restart of the leader's expiry timer + negotiated timeout − margin
 /// ```
 ///
-/// Only the leader ends sessions. It begins to count anew when it hears of one, and that is after the client has sent
-/// something. So the window counts from the sending of a request of which the leader has surely heard:
+/// Only the leader expires sessions. It restarts a session's timer when it learns of a request, which is always after
+/// the client sent that request. The window therefore starts at the send time of the latest request that is known to
+/// have reached the leader:
 ///
-/// | What was answered | Of what the leader has heard then |
+/// | Reply received for | Request known to have reached the leader |
 /// |---|---|
-/// | the request for the session | of it |
-/// | a ping or a write, if the server confirms them (``PingConfirmation``) | of it |
-/// | a ping or a write on another server | of the latest one that was answered half a tick before this one was sent |
-/// | a read, a sync, or a write whose answer is no ``LeaderProof`` | of nothing: a cut-off server gives such answers too |
+/// | the connect request | that request |
+/// | a ping or write, on a server that gives a ``PingConfirmation`` | that request |
+/// | a ping or write, on any other server | the latest ping or write answered half a tick before this one was sent |
+/// | a read, a sync, or a write without ``LeaderProof`` | none, because a partitioned server also sends such replies |
 ///
-/// The third row is for Apache's followers. They answer by themselves, and tell their leader of the sessions that they have
-/// heard of when it asks, every half tick. A follower that ends in between has told nobody. While the client sends pings in
-/// time, this costs up to a third of the timeout and half a tick; after a pause, as much as the pause.
+/// The third row covers Apache's followers. They answer pings locally and report active sessions only when the leader
+/// asks, every half tick. If a follower crashes in between, the leader never learns of the activity. While the client
+/// pings on time, this rule shortens the window by up to a third of the timeout plus half a tick. After the client has
+/// paused, it shortens the window by the length of the pause.
 ///
-/// No rule for the client covers an Apache follower without its leader, which goes on answering for `tickTime × syncLimit`, or
-/// an Apache leader without its followers.
+/// No client-side rule covers an Apache follower that has lost its leader, which keeps replying for `tickTime ×
+/// syncLimit`, or an Apache leader that has lost its followers.
 ///
-/// With a margin of the user's every answered ping or write counts by itself.
+/// If the user has configured a margin, every answered ping or write extends the window immediately.
 package struct HoldWindow: Equatable, Sendable {
-    /// A request that was answered, of which the leader may not have heard.
+    /// A request that the server has answered but may not have reported to the leader yet.
     private struct Untold: Equatable, Sendable {
         let sentAt: Instant
         let answeredAt: Instant
     }
 
-    /// `nil`: ``defaultMargin(timeoutMilliseconds:)``.
+    /// The user's margin in milliseconds, or `nil` to use ``defaultMargin(timeoutMilliseconds:)``.
     private let chosenMargin: Int64?
-    /// No server begins to count before this.
+    /// The earliest time at which the leader can have last restarted the session's expiry timer.
     private var countedFrom: Instant?
     private var timeoutMilliseconds: Int64 = 0
-    /// Whether the present server confirms pings.
+    /// Whether the current server has promised to answer a ping only after the leader has learned of it.
     private(set) var isConfirming = false
-    /// At most two, in the order of their answers: the older one waits for its half tick, the newer one comes next.
+    /// At most two requests, in reply order. The older one counts for the window after half a tick has passed, and the
+    /// newer one then takes its place.
     private var untold: [Untold] = []
-    /// The session is over, or has been told to end: no answer proves it any more.
+    /// Whether the session has ended or is being closed. If so, replies no longer extend the window.
     private var hasEnded = false
 
     package init(marginMilliseconds: Int64?) { chosenMargin = marginMilliseconds }
 
-    /// A twentieth of the timeout, at least 10 ms: clocks of machines differ by far less, the rest is for scheduling.
+    /// Returns a twentieth of the timeout, but at least 10 ms. Clock drift between hosts needs far less than that, and
+    /// the remainder allows for scheduling delays.
     package static func defaultMargin(timeoutMilliseconds: Int64) -> Int64 { max(timeoutMilliseconds / 20, 10) }
 
-    /// The longest half tick that a server with this timeout is expected to have; the protocol does not tell it.
+    /// Estimates an upper bound for half of the server's `tickTime`, which the protocol does not reveal.
     ///
-    /// Servers grant no timeout below two ticks, unless they are told to. And a tick is taken to have 4 s at the most, twice
-    /// the default.
+    /// By default, servers grant no timeout shorter than two ticks. A tick is also assumed to last at most 4 s, which
+    /// is twice the default.
     package static func halfTick(timeoutMilliseconds: Int64) -> Int64 { min(timeoutMilliseconds / 4, 2_000) }
 
-    /// Whether it matters what the answers of the present server mean.
+    /// Whether the client should ask the server for a ``PingConfirmation``. A user-defined margin makes that
+    /// unnecessary.
     var asksForConfirmation: Bool { chosenMargin == nil }
 
-    /// Another server has taken the session. Nothing is known of it.
+    /// Records that the session has a new connection, whose server is not yet known to confirm pings.
     package mutating func connected(timeoutMilliseconds: Int32) {
         self.timeoutMilliseconds = Int64(timeoutMilliseconds)
         isConfirming = false
         untold = []
     }
 
-    /// The leader has heard of a request sent at that moment.
+    /// Extends the window, because a request sent at `sentAt` is known to have reached the leader.
     package mutating func proved(sentAt: Instant) {
         if !hasEnded { countedFrom = max(countedFrom ?? sentAt, sentAt) }
     }
 
-    /// The present server confirms pings and writes, and did so from the beginning of the connection.
+    /// Records that the current server answers pings and writes only after the leader has learned of them. This also
+    /// applies to the earlier replies on this connection.
     package mutating func confirmed() {
         isConfirming = true
         for request in untold { proved(sentAt: request.sentAt) }
         untold = []
     }
 
-    /// A ping or a write sent at that moment has been answered.
+    /// Records the reply to a ping or write that was sent at `sentAt`.
     package mutating func answered(sentAt: Instant, now: Instant) {
         guard chosenMargin == nil, !isConfirming else { return proved(sentAt: sentAt) }
         let halfTick = Self.halfTick(timeoutMilliseconds: timeoutMilliseconds)
@@ -88,13 +94,14 @@ package struct HoldWindow: Equatable, Sendable {
         untold.append(Untold(sentAt: sentAt, answeredAt: now))
     }
 
-    /// Nothing is held any more, whatever answers still come.
+    /// Closes the window permanently. Later replies do not reopen it.
     package mutating func end() {
         countedFrom = nil
         hasEnded = true
     }
 
-    /// The first moment at which nothing may be believed; `.start` if there never was anything to believe.
+    /// The time from which the client must assume that its session may have expired. It is `.start` if the window has
+    /// never been open or the session has ended.
     package var validUntil: Instant {
         guard let countedFrom else { return .start }
         let margin = chosenMargin ?? Self.defaultMargin(timeoutMilliseconds: timeoutMilliseconds)

@@ -1,45 +1,46 @@
 import ConclaveCore
 
-/// The timers that follow from a session's timeout: when to ping, when to give up a connection, and when the session.
+/// The timers derived from the session timeout: when to ping, when to drop a silent connection, and when to treat the
+/// session as expired.
 struct KeepAlive: Sendable {
-    /// How far the server has been asked for its ``PingConfirmation``, once on each connection.
+    /// The progress of the ``PingConfirmation`` request, which is sent at most once per connection.
     private enum Confirmation { case none, wanted, due, asked }
 
-    /// More pings than this are never open at once.
+    /// The maximum number of unanswered pings.
     private static var pingLimit: Int { 8 }
 
     var timeoutMilliseconds: Int32
     /// When the unanswered pings were sent.
     private var pings: [Instant] = []
     private var confirmation = Confirmation.none
-    /// When the last ping was sent, or the last write whose answer has proven the session.
+    /// The send time of the latest ping, or of a later write whose reply showed that the session is alive.
     private var lastProofSentAt = Instant.start
     private let pingsOften: Bool
     private var lastReceivedAt = Instant.start
-    /// When an established connection last brought something.
+    /// The time at which data last arrived on an established connection.
     private(set) var lastHeardAt = Instant.start
-    /// When the search for a server began: at the start, or with the loss of a connection.
+    /// The time at which the client began looking for a server, either at startup or after losing a connection.
     private(set) var searchBegan = Instant.start
 
-    /// - Parameter pingsOften: see ``SessionOptions/pingsOften``.
     init(timeoutMilliseconds: Int32, pingsOften: Bool = false) {
         (self.timeoutMilliseconds, self.pingsOften) = (timeoutMilliseconds, pingsOften)
     }
 
-    /// After so long without a byte the connection is given up: two thirds of the timeout, so that a third is left to
-    /// find another server.
+    /// How long a connection may stay silent before the client drops it. This is two thirds of the session timeout,
+    /// which leaves a third for finding another server.
     var readTimeoutMilliseconds: Int64 { Int64(timeoutMilliseconds) * 2 / 3 }
 
-    /// After so long without sending what proves the session a ping goes out: a third of the timeout, a second earlier where that is more than
-    /// a second, at the latest after ten seconds.
+    /// The interval between pings: a third of the session timeout minus one second, or a tenth with `pingsOften`,
+    /// clamped to between 1 and 10 s. For timeouts of up to 3 s it is simply a third of the timeout.
     private var pingMilliseconds: Int64 {
         let third = Int64(timeoutMilliseconds) / 3
         let wanted = pingsOften ? Int64(timeoutMilliseconds) / 10 : third - 1_000
         return min(third <= 1_000 ? max(third, 1) : max(wanted, 1_000), 10_000)
     }
 
-    /// After so long without contact a session is taken for expired although no server said so: the server's own limit
-    /// and a third for the search. A loss that came late leaves at least the time that a loss by silence would.
+    /// The time at which a disconnected client treats its session as expired, although no server has said so. This is
+    /// the session timeout plus a third, measured from the last contact. If the client noticed the lost connection
+    /// late, it still gets two thirds of the timeout to reconnect.
     var expiry: Instant {
         let silence = lastHeardAt.advanced(byMilliseconds: Int64(timeoutMilliseconds) * 4 / 3)
         return max(silence, searchBegan.advanced(byMilliseconds: readTimeoutMilliseconds))
@@ -66,12 +67,13 @@ struct KeepAlive: Sendable {
         if isEstablished { lastHeardAt = now }
     }
 
-    /// A ping or a write goes out. Only now does it matter what its answer means. Nothing is asked earlier: some servers end
-    /// the session of a client that asks before it has proven who it is.
+    /// Schedules the ``PingConfirmation`` request once the first ping or write is sent. The confirmation is not needed
+    /// earlier, and some servers close the session of a client that sends a request before it has authenticated.
     mutating func sentProof() { if confirmation == .wanted { confirmation = .due } }
 
-    /// A write postpones the next ping only once its answer has proven the session. A stream of writes that are refused,
-    /// or that wait for a slow disk, would otherwise leave the session without any proof.
+    /// Postpones the next ping after the reply to a write has shown that the session is alive. Merely sending a write
+    /// must not postpone it: a stream of writes that are rejected or wait for a slow disk would then suppress all
+    /// pings.
     mutating func writeProved(sentAt: Instant) { lastProofSentAt = max(lastProofSentAt, sentAt) }
 
     mutating func sentPing(now: Instant) {
@@ -80,16 +82,16 @@ struct KeepAlive: Sendable {
         sentProof()
     }
 
-    /// - Returns: when the ping was sent; `nil` if none was.
+    /// Removes the oldest unanswered ping and returns its send time, or `nil` if no ping is outstanding.
     mutating func pingAnswered() -> Instant? { pings.isEmpty ? nil : pings.removeFirst() }
 
-    /// - Returns: whether to ask the server now.
+    /// Returns `true`, once, when the ``PingConfirmation`` request is due to be sent.
     mutating func takeConfirmationRequest() -> Bool {
         guard confirmation == .due else { return false }
         confirmation = .asked
         return true
     }
 
-    /// - Returns: whether the server was asked.
+    /// Records the reply to the ``PingConfirmation`` request. Returns `false` if no such request was outstanding.
     mutating func confirmationAnswered() -> Bool { exchange(&confirmation, with: .none) == .asked }
 }

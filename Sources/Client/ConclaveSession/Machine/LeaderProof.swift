@@ -20,7 +20,8 @@ enum LeaderProof {
         code == .ok || code == .noNode || code == .nodeExists || code == .badVersion || code == .notEmpty
     }
 
-    /// The header of a failed multi says `ok`. The reason stands among the results, all of which have the type `error`.
+    /// Returns the error that made a multi fail, or `ok`. The header of a failed multi still says `ok`, so the error
+    /// must be read from the results, which then all have the type `error`.
     private static func outcome(ofMulti body: ByteReader) -> ZooKeeperError.Code {
         var (head, whole) = (body, body)
         do {
@@ -34,7 +35,7 @@ enum LeaderProof {
 }
 
 extension OperationCode {
-    /// Whether its answer can count for the ``HoldWindow``.
+    /// Whether a reply to this operation can extend the ``HoldWindow``.
     var reachesLeader: Bool {
         switch self {
         case .create, .create2, .createContainer, .createTTL, .delete, .setData, .setACL, .multi, .reconfig, .ping,

@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// When to ask another server whether it has a quorum, while the connected one has none: after 100 ms, then in steps
-/// that double to a minute.
+/// Schedules the probes with which a client of a read-only server looks for a server that has a quorum. The first probe
+/// is sent after 100 ms, and the interval then doubles up to one minute.
 ///
 /// Source: ClientProtocol.md, section 12.
 struct ReadOnlyProbe: Equatable, Sendable {
     static let firstMilliseconds: Int64 = 100
     static let maximumMilliseconds: Int64 = 60_000
 
-    /// When the next question is due; `nil` while one is open and when none is wanted.
+    /// The time of the next probe, or `nil` while a probe is in flight or probing is off.
     private(set) var dueAt: Instant?
     private var pause = ReadOnlyProbe.firstMilliseconds
     private var step = 0
@@ -20,7 +20,7 @@ struct ReadOnlyProbe: Equatable, Sendable {
 
     mutating func stop() { self = ReadOnlyProbe() }
 
-    /// The host to ask now; `nil` if there is no other.
+    /// Returns the next host to probe, or `nil` if the connected server is the only host.
     mutating func take(from hosts: HostList) -> HostAddress? {
         dueAt = nil
         guard hosts.count > 1 else { return nil }
@@ -28,7 +28,7 @@ struct ReadOnlyProbe: Equatable, Sendable {
         return hosts.other(step)
     }
 
-    /// The host has no quorum either.
+    /// Schedules the next probe after the probed host turned out to have no quorum.
     mutating func failed(now: Instant) {
         pause = min(pause * 2, Self.maximumMilliseconds)
         dueAt = now.advanced(byMilliseconds: pause)

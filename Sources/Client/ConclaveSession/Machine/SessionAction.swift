@@ -1,28 +1,30 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What the driver does for a ``SessionMachine``, in this order. Bytes to send are not among them: see
-/// ``SessionMachine/takeOutput(into:)``.
+/// An action that a ``SessionMachine`` asks its driver to perform. The driver performs actions in order, and fetches
+/// outgoing bytes separately with ``SessionMachine/takeOutput(into:)``.
 package enum SessionAction: Equatable, Sendable {
-    /// Find the addresses of a host, aside from the loop, and report with `resolved` or `resolutionFailed`.
+    /// Resolve the host name off the event loop, then call the machine's `resolved` or `resolutionFailed`.
     case resolve(attempt: UInt32, HostAddress)
-    /// Open a connection to one of the addresses found, and report with `connected` or `connectionLost`.
+    /// Connect to the resolved address with this index, then call the machine's `connected` or `connectionLost`.
     case connect(link: UInt32, address: Int)
-    /// Close that connection; nothing is reported about it any more.
+    /// Close this connection, and report no further events for it.
     case disconnect(link: UInt32)
     case complete(RequestID, RequestOutcome)
-    /// The path is the user's, without the chroot.
+    /// Deliver an event to a watcher. The chroot prefix has already been removed from the event's path.
     case fire(WatcherID, WatchEvent)
-    /// The watcher will hear nothing more.
+    /// Tell a watcher that it will receive no more events, and why.
     case endWatch(WatcherID, ZooKeeperError.Code)
     case changed(SessionStatus)
-    /// The hold window has closed.
+    /// Announce that the ``HoldWindow`` has closed, which means that the session may have expired.
     case holdLapsed
-    /// Ask a host with the word `isro` whether it has a quorum, and report with `probed`.
+    /// Send the four-letter word `isro` to ask whether the host has a quorum, then call the machine's `probed`.
     case probe(HostAddress)
-    /// Send the same word to a host, at its addresses besides the present one, and report any answer with `checked`. For `nil` send it
-    /// to the present address; there a close is an answer, too. Nothing else is reported.
+    /// Send `isro` to see whether a server is responsive, and call the machine's `checked` only if it responds. With a
+    /// host, try that host's addresses except the connected address. With `nil`, try the connected address, where
+    /// closing the connection also counts as a response.
     case check(id: UInt32, HostAddress?)
-    /// Have Kerberos take a step, aside from the loop, and report with `stepped`. The first token is empty.
+    /// Run one step of the Kerberos exchange off the event loop, then call the machine's `stepped`. The token is empty
+    /// in the first step.
     case kerberos(link: UInt32, host: String, token: [UInt8])
 }

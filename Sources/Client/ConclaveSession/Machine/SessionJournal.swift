@@ -1,16 +1,17 @@
 import ConclaveCore
 
-/// What happens to a session, for whoever looks on. Kept only if ``SessionOptions/tellsEvents`` asks for it.
+/// Collects a session's lifecycle events for observers. Events are recorded only if ``SessionOptions/tellsEvents`` is
+/// set.
 struct SessionJournal: Sendable {
     private let isKept: Bool
     private var events: [ClientEvent] = []
-    /// What events are marked with.
+    /// The session id that is attached to each event.
     var session: SessionID
-    /// The server of the last session that was granted.
+    /// The server with which the last handshake succeeded.
     private var server: HostAddress?
-    /// The hold window has closed, and has not been seen open since.
+    /// Whether `holdLapsed` has been recorded without a later `holdRestored`.
     private var hasLapsed = false
-    /// Why the last attempt or connection has ended.
+    /// The reason why the last connection or connection attempt failed.
     private(set) var lastFailure = ""
 
     init(isKept: Bool, session: SessionID) { (self.isKept, self.session) = (isKept, session) }

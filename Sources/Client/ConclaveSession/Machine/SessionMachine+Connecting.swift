@@ -2,35 +2,35 @@ import ConclaveCore
 import ConclaveWire
 
 extension SessionMachine {
-    // MARK: Events
+    // MARK: Connection events
 
-    /// Begins; called once.
+    /// Starts the first connection attempt. Later calls have no effect.
     package mutating func start(now: Instant) {
         guard case .idle = phase else { return }
         keepAlive.beginSearch(now: now)
         beginAttempt(now: now)
     }
 
-    /// Whether the addresses of that attempt are still awaited.
+    /// Returns whether the machine is still waiting for the result of this name lookup.
     package func isResolving(_ attempt: UInt32) -> Bool {
         if case .resolving = phase { attempt == servers.attempt } else { false }
     }
 
-    /// The host of an attempt has so many addresses.
+    /// Handles a name lookup that found `count` addresses.
     package mutating func resolved(_ attempt: UInt32, addresses count: Int, now: Instant) {
         guard isResolving(attempt) else { return }
         servers.resolved(addresses: count)
         tryNextAddress(now: now)
     }
 
-    /// The host of an attempt has no address.
+    /// Handles a name lookup that failed.
     package mutating func resolutionFailed(_ attempt: UInt32, reason: String, now: Instant) {
         guard isResolving(attempt) else { return }
         journal.attemptFailed(at: servers.current, reason)
         attemptFailed(now: now)
     }
 
-    /// A connection is open: asks for the session.
+    /// Handles a newly opened connection by sending the connect request, which creates or resumes the session.
     package mutating func connected(_ link: UInt32, now: Instant) {
         guard link == self.link, case .connecting(let deadline) = phase else { return }
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
@@ -44,7 +44,7 @@ extension SessionMachine {
         phase = .handshaking(sentAt: now, deadline: deadline)
     }
 
-    /// A connection could not be opened, or is gone.
+    /// Handles a connection that was lost or could not be opened.
     package mutating func connectionLost(_ link: UInt32, reason: String, now: Instant) {
         guard link == self.link else { return }
         switch phase {
@@ -57,7 +57,8 @@ extension SessionMachine {
         }
     }
 
-    /// A host has answered whether it has a quorum; no answer counts as no.
+    /// Handles the result of asking another host whether it has a quorum. The driver passes `false` if the host did not
+    /// reply.
     package mutating func probed(_ host: HostAddress, hasQuorum: Bool, now: Instant) {
         guard case .established = phase, isReadOnly else { return }
         guard hasQuorum else { return probe.failed(now: now) }
@@ -65,7 +66,7 @@ extension SessionMachine {
         breakConnection("moved to a server with a quorum", now: now)
     }
 
-    // MARK: Attempts
+    // MARK: Connection attempts
 
     private func attemptDeadline(now: Instant) -> Instant {
         servers.deadline(timeoutMilliseconds: timeoutMilliseconds, hasSession: wasEstablished, now: now)
@@ -103,17 +104,18 @@ extension SessionMachine {
 
     // MARK: The handshake
 
-    /// Whether a server has told a timeout for the session that the client goes on with; that of a read-only server is dropped.
+    /// Whether the session timeout has been negotiated. A timeout from a read-only server does not count, because a
+    /// session created there is discarded on reconnecting.
     private var isTimeoutSettled: Bool { wasEstablished && hasSeenQuorum }
 
-    /// The server's answer to the request for a session.
+    /// Handles the server's reply to the connect request.
     mutating func handshakeAnswered(_ response: ConnectResponse, sentAt: Instant, now: Instant) {
         guard response.timeoutMilliseconds > 0 else {
             let reason = "the server says that session \(identity.session) has expired"
             return end(SessionEnd(.expired, reason: reason))
         }
         guard identity.session == .none || identity.session == response.session else {
-            // Never a new session in silence.
+            // The client must never switch to a new session without telling the user.
             let reason = "the server offers another session than \(identity.session)"
             return end(SessionEnd(.expired, reason: reason))
         }
@@ -130,7 +132,8 @@ extension SessionMachine {
     mutating func establish(_ response: ConnectResponse, sentAt: Instant, now: Instant) {
         let readOnly = response.readOnly ?? false
         identity = SessionIdentity(session: response.session, password: response.password)
-        // Servers of Apache and of earlier releases negotiate anew, but their next leader goes back to the first timeout.
+        // Keep the shortest timeout. Apache ZooKeeper and earlier Conclave releases renegotiate it on each connection,
+        // but their next leader reverts to the session's original timeout.
         keepAlive.timeoutMilliseconds =
             isTimeoutSettled ? min(timeoutMilliseconds, response.timeoutMilliseconds) : response.timeoutMilliseconds
         hold.connected(timeoutMilliseconds: timeoutMilliseconds)
@@ -152,14 +155,15 @@ extension SessionMachine {
         greet(now: now)
     }
 
-    /// Credentials first, then the watches, then what has waited: nothing runs with fewer rights or misses an event.
+    /// Sends the credentials, then the watches, then the queued requests on a new connection. This order ensures that
+    /// no request runs with fewer permissions and that no watch misses an event.
     private mutating func greet(now: Instant) {
         for credential in authentication.sendAll() { writeAuthentication(credential) }
         for chunk in watches.rearm(since: lastZxidAnswered) { arm(chunk) }
         while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest, now: now) }
     }
 
-    /// Has the server arm watches again.
+    /// Asks the server to restore the watches in `chunk`.
     mutating func arm(_ chunk: SetWatches) { requests.write(xid: ReservedXid.setWatches, .setWatches(chunk)) }
 
     mutating func writeAuthentication(_ credential: SessionCredential) {
@@ -172,27 +176,28 @@ extension SessionMachine {
         tryNextAddress(now: now)
     }
 
-    // MARK: Loss and end
+    // MARK: Connection loss and the end of the session
 
-    /// Gives the connection up.
+    /// Closes the established connection from the client's side, and reconnects unless the session is closing.
     mutating func breakConnection(_ reason: String, now: Instant) {
         actions.append(.disconnect(link: link))
         if case .closing = phase { end(.closedByClient, disconnecting: false) } else { lost(reason, now: now) }
     }
 
-    /// An established connection is gone.
+    /// Fails the requests in flight on a lost connection, and starts to reconnect.
     ///
-    /// - Parameter byServer: the server has closed it, perhaps because it takes no request of that length.
+    /// - Parameter byServer: whether the server closed the connection, which may mean that a request was too large.
     mutating func lost(_ reason: String, byServer: Bool = false, now: Instant) {
         guard case .established(let since) = phase else { return }
-        // Conclave's servers close their connections when their leader is gone, and let clients wait for the next. Another server
-        // of the list may be that leader, and hang.
+        // Retry the same server first if it confirms pings, which identifies a Conclave server. Such a server closes
+        // its connections when it loses its leader, and lets clients wait for the next leader. Another server in the
+        // list may be the failed leader, and may hang.
         servers.lost(afterMilliseconds: now.milliseconds(since: since), mayReturn: byServer && hold.isConfirming)
         keepAlive.beginSearch(now: now)
         clearConnection()
         become(.suspended)
         journal.connectionLost(reason)
-        // The server reads the watches first: the requests behind them are under no suspicion.
+        // The server reads setWatches first. While that is unanswered, an oversized later request cannot be the cause.
         requests.connectionLost(reason, suspectsLength: byServer && !watches.isRearming, now: now, into: &actions)
         watches.connectionLost(byServer: byServer)
         for watcher in watches.removeOptional() { actions.append(.endWatch(watcher, .connectionLoss)) }
@@ -200,7 +205,7 @@ extension SessionMachine {
     }
 
     private mutating func clearConnection() {
-        // A new number, so that late news of the old connection are known as such.
+        // Change the connection number, so that late events from the old connection are ignored.
         link &+= 1
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
         probe.stop()
@@ -208,7 +213,7 @@ extension SessionMachine {
         authentication.connectionLost()
     }
 
-    /// The session is over: everybody hears of it, once.
+    /// Ends the session, failing every pending request and ending every watch. Later calls have no effect.
     mutating func end(_ end: SessionEnd, disconnecting: Bool = true) {
         if case .over = phase { return }
         switch phase {

@@ -2,20 +2,18 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveWire
 
-/// A login by SASL that is under way on the present connection.
+/// The state of a SASL login that is in progress on the current connection.
 struct PendingLogin: Sendable {
-    /// The answer to the request for a session, which counts when the login has succeeded.
+    /// The reply to the connect request. It takes effect only after the login has succeeded.
     let response: ConnectResponse
-    /// Of the request whose answer is due; `nil` while Kerberos takes a step.
+    /// The xid of the outstanding SASL request, or `nil` while the driver runs a Kerberos step.
     var xid: Int32?
-    /// Kerberos: the server has proven itself.
+    /// Whether the server has authenticated itself through Kerberos.
     var isProven = false
-    /// What a server that knows the password answers; `nil` before its challenge.
+    /// The final DIGEST-MD5 token expected from a server that knows the password, or `nil` until its challenge arrives.
     var confirmation: [UInt8]?
 }
 
-/// SASL is part of the handshake: the session is not connected, and nothing else is sent, before both sides have proven
-/// themselves. A login that fails ends the session. Source: ClientProtocol.md, section 10.1.
 extension SessionMachine {
     mutating func beginLogin(_ response: ConnectResponse) {
         login = PendingLogin(response: response)
@@ -23,7 +21,7 @@ extension SessionMachine {
         if options.usesKerberos { askKerberos([]) } else { sendToken([]) }
     }
 
-    /// What has become of ``SessionAction/kerberos(link:host:token:)``.
+    /// Handles the result of a ``SessionAction/kerberos(link:host:token:)`` action.
     package mutating func stepped(_ link: UInt32, _ step: KerberosStep, now: Instant) {
         guard link == self.link, case .handshaking = phase, login != nil else { return }
         switch step {
@@ -32,7 +30,7 @@ extension SessionMachine {
             login?.isProven = true
             sendToken(token)
         case .failed(let reason) where !wasEstablished: failLogin(reason)
-        // A session outlives a moment in which no ticket is to be had.
+        // Retry instead of ending the session, which should survive a temporary failure to obtain a ticket.
         case .failed(let reason), .outage(let reason): breakHandshake(reason, now: now)
         case .busy, .accepted: breakHandshake("Kerberos does not answer", now: now)
         }
@@ -63,7 +61,7 @@ extension SessionMachine {
         }
     }
 
-    /// The server has answered that it serves no strangers.
+    /// Ends the session because the server rejects unauthenticated clients.
     mutating func identityDemanded() {
         let reason =
             "the server takes no session without authentication: it wants a certificate (options.tls, --tls-cert), "

@@ -2,19 +2,20 @@ import ConclaveCore
 import ConclaveWire
 
 extension SessionMachine {
-    /// Bytes came in on a connection.
+    /// Handles bytes received on the connection numbered `link`.
     package mutating func received(_ link: UInt32, _ bytes: Span<UInt8>, now: Instant) {
         guard link == self.link, isListening else { return }
         hangs.heard(now: now)
         decoder.append(bytes)
-        // A heartbeat shows that the server runs, not that it gets anywhere: one that answers nothing else is given up as before.
+        // A heartbeat reply shows that the server is running, not that it makes progress. It does not reset the read
+        // timeout, so the client still leaves a server that answers only heartbeats.
         if !isHeartbeat(bytes) { keepAlive.received(isEstablished: isEstablished, now: now) }
-        // A frame may end the connection, and with it the rest of the bytes.
+        // Handling a frame may close the connection, in which case the remaining bytes are discarded.
         while link == self.link, isListening, takeFrame(now: now) {}
         decoder.releaseLongBuffer()
     }
 
-    /// Whether the bytes are the answer to a heartbeat and nothing else: a length, and a header with its xid.
+    /// Returns whether `bytes` is exactly one heartbeat reply, judging by its length prefix and its xid.
     private func isHeartbeat(_ bytes: Span<UInt8>) -> Bool {
         guard (8..<64).contains(bytes.count), bytes[7] == UInt8(truncatingIfNeeded: ReservedXid.heartbeat) else {
             return false
@@ -22,7 +23,7 @@ extension SessionMachine {
         return bytes[4] == 0xFF && Int(bytes[3]) == bytes.count - 4 && bytes.count == decoder.pendingBytes
     }
 
-    /// - Returns: false if more bytes are needed.
+    /// Decodes and handles the next frame. Returns `false` if no complete, valid frame is buffered.
     @inline(__always)
     private mutating func takeFrame(now: Instant) -> Bool {
         do throws(FramingError) {
@@ -31,7 +32,7 @@ extension SessionMachine {
             return true
         } catch {
             if case .tooLong(let length) = error, !isShakingHands { return passOver(Int(length), now: now) }
-            // Where a length belongs, an alert of TLS has its type and its version.
+            // A TLS alert starts with its record type (0x15) and major version (3), which were read here as a length.
             if case .tooLong(let length) = error, length >> 16 == 0x1503 {
                 broken("the server speaks TLS on this port (options.tls, --tls-ca)", now: now)
             } else {
@@ -41,10 +42,10 @@ extension SessionMachine {
         }
     }
 
-    /// Reads only the header of an answer that is longer than this client takes: its request fails, and the connection goes
-    /// on behind it.
+    /// Skips a reply that exceeds the client's size limit, reading only its header. The matching request fails, but the
+    /// connection stays usable.
     ///
-    /// - Returns: false if more bytes are needed.
+    /// - Returns: `false` if the header is incomplete or invalid.
     private mutating func passOver(_ length: Int, now: Instant) -> Bool {
         guard let head = decoder.skipFrame(keeping: Self.replyHeaderBytes) else { return false }
         var reader = ByteReader(decoder.buffer, in: head)
@@ -91,14 +92,16 @@ extension SessionMachine {
         }
     }
 
-    /// The peer does not speak the protocol: nothing on this connection can be trusted any more.
+    /// Drops the connection after a protocol violation, because no further data on it can be trusted.
     private mutating func broken(_ reason: String, now: Instant) {
         if isShakingHands { breakHandshake(reason, now: now) } else { breakConnection(reason, now: now) }
     }
 
-    // MARK: Ordinary answers
+    // MARK: Replies to ordinary requests
 
-    /// - Parameter tooLong: the length of an answer of which only the header was read.
+    /// Matches a reply with the oldest request in flight, and completes that request.
+    ///
+    /// - Parameter tooLong: the length of the reply if it was oversized and only its header was read, otherwise `nil`.
     private mutating func answered(_ header: ReplyHeader, _ reader: inout ByteReader, tooLong: Int?, now: Instant) {
         guard let request = requests.match(xid: header.xid) else {
             let expected = requests.sent.first.map { String($0.xid) } ?? "none"
@@ -140,7 +143,7 @@ extension SessionMachine {
         if header.error == .saslRequired { identityDemanded() }
     }
 
-    /// The server has read no more than the length of a request. The connection goes on.
+    /// Fails a request that the server rejected as too large. The connection stays open.
     private mutating func refused(_ request: SentRequest, _ refusal: SizeRefusal, now: Instant) {
         if let interest = request.interest { settle(interest, .badArguments, isWanted: false, now: now) }
         let failure = RequestFailure(tooLong: TooLong.forServer(refusal, sentBytes: request.bytes))
@@ -153,19 +156,20 @@ extension SessionMachine {
         if let unwanted = watches.takeUnwanted(at: interest.path) { removeAtServer(unwanted, now: now) }
     }
 
-    /// An answer shows the whole state at its zxid.
+    /// Records the zxid of a reply. Unlike a watch event, a reply implies that the client has been told of all watched
+    /// changes up to that zxid.
     private mutating func saw(_ zxid: Zxid) {
         guard zxid > lastZxidAnswered else { return }
         lastZxidAnswered = zxid
         if zxid > lastZxidSeen { lastZxidSeen = zxid }
     }
 
-    // MARK: The rest
+    // MARK: Watch events and replies with reserved xids
 
     private mutating func notified(_ event: WatcherEvent, _ header: ReplyHeader) {
-        // Other events of the same transaction may still be on their way.
+        // Leave `lastZxidAnswered` unchanged, because other events of the same transaction may still be in flight.
         lastZxidSeen = max(lastZxidSeen, header.zxid)
-        // Other types are for clients among themselves.
+        // Ignore the remaining event types, which client libraries use only internally.
         guard let kind = WatchEvent.Kind(rawValue: event.type) else { return }
         let watchers = watches.fired(kind, at: event.path)
         guard !watchers.isEmpty else { return }
@@ -177,12 +181,13 @@ extension SessionMachine {
     private mutating func pingAnswered(_ header: ReplyHeader, now: Instant) {
         guard let sentAt = keepAlive.pingAnswered() else { return breakConnection("unexpected ping reply", now: now) }
         hasBeenAnswered = true
-        // An answer proves nothing if it says that the session is ending.
+        // Only a successful reply extends the hold window. A reply may instead report that the session has expired.
         if header.error == .sessionExpired { end(.expiredAtServer) }
         if header.error == .ok, !isReadOnly { hold.answered(sentAt: sentAt, now: now) }
     }
 
-    /// Whatever else a server says to the question, it does not confirm pings.
+    /// Handles the reply to the ``PingConfirmation`` request. Any reply other than the expected one means that the
+    /// server does not confirm pings.
     private mutating func confirmationAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
         guard keepAlive.confirmationAnswered() else {
             return breakConnection("unexpected reply: no such request is pending", now: now)
@@ -215,7 +220,8 @@ extension SessionMachine {
         guard let refusal = SizeRefusal(header, body), refusal.limit < chunk.frameBytes else {
             return breakConnection("the server did not restore the watches (\(header.error))", now: now)
         }
-        // With the zxid of the first attempt: the server fires what has changed since.
+        // Resend the watches in smaller requests with the original zxid, so that the server reports all changes since
+        // then.
         let (parts, gone) = watches.divide(chunk, limitBytes: refusal.limit)
         for part in parts { arm(part) }
         for watcher in gone { actions.append(.endWatch(watcher, .badArguments)) }

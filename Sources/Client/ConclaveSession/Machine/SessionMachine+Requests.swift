@@ -2,14 +2,16 @@ import ConclaveCore
 import ConclaveWire
 
 extension SessionMachine {
-    // MARK: Events
+    // MARK: Calls from the user
 
-    /// Takes a request: it goes out at once on an established connection and waits for one otherwise.
+    /// Sends a request, or queues it until a connection is established.
     ///
-    /// Paths carry the chroot. The answer comes as a `complete` action, exactly once, unless the request is cancelled.
-    /// - Parameter isLatest: a sync goes directly in front of it, on the same connection; if that fails, so does the request.
-    /// - Throws: if the session is over, a limit is reached or the request is longer than a frame may be; nothing is
-    ///   kept then.
+    /// Paths must include the chroot prefix. The result arrives as exactly one `complete` action, unless the request is
+    /// cancelled.
+    /// - Parameter isLatest: whether to send a sync directly before the request, on the same connection. If the sync
+    ///   fails, the request fails too.
+    /// - Throws: if the session has ended, too many requests are pending, or the request is too large. The request is
+    ///   then neither sent nor queued.
     package mutating func submit(
         _ request: ClientRequest, watching interest: WatchInterest? = nil, isLatest: Bool = false, now: Instant
     ) throws(RequestFailure) -> RequestID {
@@ -42,14 +44,15 @@ extension SessionMachine {
         return try submit(request, watching: WatchInterest(.existence, at: path, watcher: watcher), now: now)
     }
 
-    /// Takes a request to remove watches; its watchers end when the server agrees.
+    /// Submits a request to remove the watches on `path`. Their watchers end when the server confirms the removal.
     package mutating func removeWatches(
         _ removal: WatchRemoval, at path: NodePath, now: Instant
     ) throws(RequestFailure) -> RequestID {
         try enqueue(.removeWatches(path: path, type: removal.rawValue), for: .removal(path, removal), nil, now: now)
     }
 
-    /// Takes a credential: it is proven now and on every later connection. The answer survives a lost connection.
+    /// Adds a credential, which is sent on the current connection and on every later one. If the connection is lost,
+    /// the request does not fail but completes after reconnecting.
     package mutating func authenticate(_ credential: SessionCredential, now: Instant) throws(RequestFailure)
         -> RequestID
     {
@@ -73,21 +76,21 @@ extension SessionMachine {
         return id
     }
 
-    /// The caller of a request has gone.
-    /// - Returns: whether the request has been sent, so that it may still take effect; `nil` if it is not known any
-    ///   more.
+    /// Cancels a request whose caller has stopped waiting.
+    /// - Returns: `true` if the request may still take effect, `false` if it was never sent, or `nil` if it is no
+    ///   longer pending.
     package mutating func cancel(_ id: RequestID) -> Bool? {
         requests.cancel(id) ?? (authentication.forget(id) ? true : nil)
     }
 
-    /// Ends the session in order: the server is told and everything sent before is answered first.
+    /// Closes the session gracefully. The server answers all earlier requests before it answers the close request.
     ///
-    /// Nothing is believed from here on: the session may be over for all others before the answer is here.
+    /// The hold window closes immediately, because other clients may see the session end before the reply arrives.
     package mutating func close(now: Instant) {
         switch phase {
         case .idle, .waiting, .resolving, .connecting, .handshaking: end(.closedByClient)
         case .established:
-            // Bounded: nobody waits longer for a server that does not answer.
+            // The deadline keeps an unresponsive server from blocking the close.
             phase = .closing(deadline: now.advanced(byMilliseconds: min(keepAlive.readTimeoutMilliseconds, 3_000)))
             hold.end()
             hangs.stop()
@@ -96,20 +99,20 @@ extension SessionMachine {
         }
     }
 
-    /// Ends without telling the server: for a driver whose process cannot go on.
+    /// Ends the session locally without notifying the server. The driver calls this when it cannot continue.
     package mutating func abandon(reason: String) { end(SessionEnd(.closed, reason: reason)) }
 
-    /// A number for a watcher that a request is going to arm.
+    /// Allocates an id for a watcher that a request is about to register.
     package mutating func takeWatcherID() -> WatcherID { watches.takeID() }
 
-    /// A watcher is not interested any more. The server is told when it was the last of its kind at the path.
+    /// Unregisters a watcher. If it was the last watcher of its kind on its path, the server's watch is removed too.
     package mutating func drop(_ watcher: WatcherID, now: Instant) {
         if let unwanted = watches.drop(watcher) { removeAtServer(unwanted, now: now) }
     }
 
-    // MARK: Sending
+    // MARK: Sending requests
 
-    /// Why no request is taken, if none is.
+    /// The error for new requests once the session is closing or has ended, otherwise `nil`.
     private var refusal: RequestFailure? {
         switch phase {
         case .over(let end): end.failure(wasSent: false)
@@ -134,7 +137,8 @@ extension SessionMachine {
         if operation.reachesLeader { keepAlive.sentProof() }
     }
 
-    /// Tells the server that nobody listens any more. Without a connection there is nothing to remove.
+    /// Asks the server to remove a watch that has no watchers left. Server-side watches end with the connection, so a
+    /// disconnected client has nothing to remove.
     mutating func removeAtServer(_ unwanted: (path: NodePath, removal: WatchRemoval), now: Instant) {
         guard case .established = phase else { return }
         requests.send(.removeWatches(path: unwanted.path, type: unwanted.removal.rawValue), for: .nobody, now: now)

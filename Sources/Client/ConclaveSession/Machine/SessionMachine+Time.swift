@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 
 extension SessionMachine {
-    /// When the machine wants to be told the time again; nothing to wait for is the distant future.
+    /// The time at which the driver must next call ``tick(now:)``, or `.distantFuture` if no timer is running.
     package var nextDeadline: Instant {
         let lapse = hold.validUntil > lapseReported ? hold.validUntil : .distantFuture
         return min(min(phaseDeadline, searchDeadline, hangs.deadline), requests.queueDeadline, lapse)
@@ -20,18 +20,19 @@ extension SessionMachine {
         }
     }
 
-    /// Until when a server must be found: for the first session what the options say, later until the session counts as expired.
+    /// The deadline for reaching a server: the connect timeout for the first connection, and afterwards the time at
+    /// which the session counts as expired.
     private var searchDeadline: Instant {
         switch phase {
         case .idle, .established, .closing, .over: return .distantFuture
         case .waiting, .resolving, .connecting, .handshaking: break
         }
-        // A session without a quorum behind it cannot expire.
+        // A session that only read-only servers have seen cannot expire.
         if wasEstablished { return hasSeenQuorum ? keepAlive.expiry : .distantFuture }
         return keepAlive.searchBegan.advanced(byMilliseconds: options.connectTimeoutMilliseconds)
     }
 
-    /// The moment has come, or an earlier one: does what is due.
+    /// Handles all timers that are due. Calling this before ``nextDeadline`` is harmless.
     package mutating func tick(now: Instant) {
         switch phase {
         case .idle, .over: return
@@ -85,19 +86,20 @@ extension SessionMachine {
         }
     }
 
-    // MARK: Servers that hang
 
     /// How long a driver waits for the answer to a ``SessionAction/check(id:_:)``.
     package static var checkMilliseconds: Int64 { HangDetector.longestCheckMilliseconds }
 
-    /// A server has answered a ``SessionAction/check(id:_:)``.
+    /// Handles a server's response to a ``SessionAction/check(id:_:)`` action.
     package mutating func checked(_ id: UInt32, now: Instant) {
         hangs.checked(id, sentBytes: requests.sent.sum(of: \.bytes), now: now)
     }
 
     private mutating func tickHangs(now: Instant) {
         guard now >= hangs.deadline else { return }
-        // Some servers end the session of a client that asks before it has proven who it is. Long timeouts are for large fleets.
+        // Send no heartbeat before the first reply, because some servers close the session of a client that sends a
+        // request before authenticating. The interval grows with the session timeout, because large fleets use long
+        // timeouts.
         let idle = isEstablished && hasBeenAnswered ? Int64(timeoutMilliseconds) / 25 : nil
         let awaitsAnswer = !isEstablished || requests.sent.count > 0 || keepAlive.awaitsPing || watches.isRearming
         switch hangs.tick(awaitsAnswer: awaitsAnswer, idleMilliseconds: idle, now: now) {

@@ -2,46 +2,49 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveWire
 
-/// What a session is asked to be.
+/// The settings of a ``SessionMachine``.
 package struct SessionOptions: Sendable {
-    /// What is asked for; the server sets the final value.
+    /// The session timeout to request. The server decides the final value.
     package var timeoutMilliseconds: Int32 = 10_000
-    /// How long the first session may take.
+    /// How long the client may take to establish its first connection.
     package var connectTimeoutMilliseconds: Int64 = 15_000
-    /// After so long without an answer a request fails and the connection is given up. `nil`: the session's own rules
-    /// suffice.
+    /// How long a request may wait for its reply before it fails and the connection is dropped. With `nil`, only the
+    /// limits derived from the session timeout apply.
     package var requestTimeoutMilliseconds: Int64?
     /// Whether to accept a read-only server.
     package var allowsReadOnly = false
-    /// See ``HoldWindow``. `nil`: its default.
+    /// The safety margin that ``HoldWindow`` subtracts from the session timeout, or `nil` for the default margin.
     package var holdMarginMilliseconds: Int64?
-    /// The longest request that is sent.
+    /// The maximum size of a request.
     package var maximumFrameBytes = Limits.clientRequest.value
-    /// The longest answer that is taken; its bytes cost memory when they arrive, not before. At least four times the longest
-    /// request: then no answer to a write is ever too long, and one that is leaves nothing in doubt.
+    /// The maximum size of a reply. Memory is allocated only as the bytes arrive. The limit must be at least four times
+    /// the maximum request size, so that the reply to a write always fits and an oversized reply never hides a write's
+    /// outcome.
     package var maximumAnswerBytes = Limits.clientAnswer.value
-    /// Requests on their way and waiting together.
+    /// The maximum total number of in-flight and queued requests.
     package var maximumPendingRequests = Limits.clientRequests.value
-    /// Bytes waiting to be sent.
+    /// The maximum number of bytes waiting to be sent.
     package var maximumPendingBytes = Limits.clientOutput.value
     package var credentials: [SessionCredential] = []
-    /// Proven by SASL on every connection, with nonces that are made of the random bytes of `loginSecret`.
+    /// The user name and password for the SASL login on each connection. Nonces are derived from the random bytes in
+    /// `loginSecret`.
     package var login: Login?
     package var loginSecret: [UInt8] = []
-    /// Whether it logs in by Kerberos instead.
+    /// Whether the SASL login uses Kerberos instead of a password.
     package var usesKerberos = false
-    /// A session to go on with.
+    /// An existing session to resume instead of creating a new one.
     package var resumed: SessionIdentity?
-    /// Whether somebody asks for ``SessionMachine/takeEvents(now:)``.
+    /// Whether to record lifecycle events for ``SessionMachine/takeEvents(now:)``.
     package var tellsEvents = false
-    /// Whether to ping after a tenth of the timeout instead of about a quarter. The tool's jobs are stopped well before
-    /// the hold window closes, and a more recent proof gives that time back to a slow failover.
+    /// Whether to ping after a tenth of the session timeout instead of about a quarter. The command-line tool stops a
+    /// job well before its session can expire. Frequent pings keep that deadline further away, so that the job survives
+    /// a slower failover.
     package var pingsOften = false
 
     package init() {}
 }
 
-/// Something that a connection proves itself with.
+/// An authentication scheme and secret that the client sends on each connection.
 package struct SessionCredential: Hashable, Sendable {
     package let scheme: String
     package let secret: [UInt8]
@@ -54,14 +57,15 @@ package struct SessionCredential: Hashable, Sendable {
     /// The most credentials that one session may have.
     package static let limit = Limits.credentials.value
 
-    /// The length of the request that proves it: header, type, and two texts with their lengths.
+    /// The size of the auth request for this credential: the header, the type, and the length-prefixed scheme and
+    /// secret.
     package var frameBytes: Int { 8 + 4 + 4 + scheme.utf8.count + 4 + secret.count }
 }
 
-/// What proves that a session is one's own.
+/// The id and password that a client needs to resume a session.
 package struct SessionIdentity: Hashable, Sendable {
     package var session: SessionID
-    /// 16 bytes.
+    /// The 16-byte session password issued by the server.
     package var password: [UInt8]
 
     package init(session: SessionID, password: [UInt8]) {

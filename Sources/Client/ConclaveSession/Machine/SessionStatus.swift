@@ -1,16 +1,16 @@
 import ConclaveCore
 
-/// Where a session stands.
+/// The connection status of a session.
 package enum SessionStatus: Equatable, Sendable {
     /// No server has answered yet.
     case connecting
-    /// The session has come to be.
+    /// The session has been established for the first time.
     case connected
-    /// The session went on, on a new connection.
+    /// The session has been resumed on a new connection.
     case reconnected
-    /// Connected to a server without a quorum.
+    /// The client is connected to a server that has no quorum and serves only reads.
     case readOnly
-    /// The connection is gone; the session may live.
+    /// The connection is lost, but the session may still be alive.
     case suspended
     case over(SessionEnd)
 }
@@ -21,12 +21,12 @@ package struct SessionEnd: Error, Equatable, Sendable {
         case closed
         case expired
         case authenticationFailed
-        /// The first session never came to be.
+        /// No session could be established within the connect timeout.
         case unreachable
     }
 
     package let cause: Cause
-    /// For people.
+    /// A human-readable explanation.
     package let reason: String
 
     package init(_ cause: Cause, reason: String) {
@@ -37,7 +37,7 @@ package struct SessionEnd: Error, Equatable, Sendable {
     static let closedByClient = SessionEnd(.closed, reason: "the client is closed")
     static let expiredAtServer = SessionEnd(.expired, reason: "the server says that the session has expired")
 
-    /// What every later request fails with.
+    /// The error code with which all later requests fail.
     package var code: ZooKeeperError.Code {
         switch cause {
         case .closed: .closed

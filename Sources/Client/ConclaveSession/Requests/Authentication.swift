@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// The credentials of a session: kept, and proven again on every connection before anything else is asked.
+/// Stores a session's credentials, which are resent on every connection before any other request.
 struct Authentication: Sendable {
     private var credentials: [(credential: SessionCredential, waiter: RequestID?)]
-    /// Positions of the credentials whose answers are to come on this connection, in order.
+    /// The indices of the credentials that await a reply on this connection, in the order in which they were sent.
     private var inFlight: [Int] = []
 
     struct Answered: Equatable {
-        /// Who waits for it, if anybody does.
+        /// The `authenticate` call that is waiting for this reply, if any.
         let waiter: RequestID?
     }
 
@@ -15,25 +15,24 @@ struct Authentication: Sendable {
         self.credentials = credentials.prefix(SessionCredential.limit).map { ($0, nil) }
     }
 
-    /// Adds one for which somebody waits; the same one again is proven again.
-    /// - Returns: false if there are too many.
+    /// Adds a credential, together with the call that waits for its reply. Duplicates are not merged.
+    /// - Returns: `false` if the session already has the maximum number of credentials.
     mutating func add(_ credential: SessionCredential, waiter: RequestID) -> Bool {
         guard credentials.count < SessionCredential.limit else { return false }
         credentials.append((credential, waiter))
         return true
     }
 
-    /// The credentials to send on a new connection.
+    /// Marks all credentials as in flight, and returns them for sending on a new connection.
     mutating func sendAll() -> [SessionCredential] {
         inFlight = Array(credentials.indices)
         return credentials.map(\.credential)
     }
 
-    /// The last one added goes out now.
+    /// Marks the most recently added credential as in flight.
     mutating func sendLast() { inFlight.append(credentials.count - 1) }
 
-    /// An answer came.
-    /// - Returns: `nil` if none was to come.
+    /// Matches an auth reply with the oldest credential in flight. Returns `nil` if no credential is in flight.
     mutating func answered() -> Answered? {
         guard !inFlight.isEmpty else { return nil }
         let position = inFlight.removeFirst()
@@ -49,7 +48,7 @@ struct Authentication: Sendable {
         return true
     }
 
-    /// Everybody who waits for an answer; they wait no more.
+    /// Removes and returns all calls that are waiting for an auth reply.
     mutating func takeWaiters() -> [RequestID] {
         defer { for index in credentials.indices { credentials[index].waiter = nil } }
         return credentials.compactMap(\.waiter)

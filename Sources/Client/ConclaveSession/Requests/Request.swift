@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The machine's name for a request, from submission to completion. Grows.
+/// Identifies a request from submission to completion. Later requests have higher ids.
 package struct RequestID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
 
@@ -14,23 +14,23 @@ package struct RequestID: Hashable, Comparable, Sendable {
 
 /// How a request ended.
 package enum RequestOutcome: Equatable, Sendable {
-    /// The server did it.
+    /// The server executed the request and returned this result.
     case reply(ReplyBody)
-    /// The server refused it.
+    /// The server rejected the request with this error.
     case refused(ZooKeeperError.Code)
-    /// No answer: something happened on this side or on the way.
+    /// The request has no usable reply, because of a failure in the client or the network.
     case failed(RequestFailure)
 }
 
-/// Why there is no answer.
+/// The reason why a request has no usable reply.
 package struct RequestFailure: Error, Equatable, Sendable {
     package let code: ZooKeeperError.Code
     /// Whether the request may have reached a server, so that its outcome is unknown.
     package let wasSent: Bool
-    /// For people.
+    /// A human-readable explanation.
     package let reason: String
-    /// Whether the request or its answer was too long for one side. Nothing was done then, and the same request would fail
-    /// again; one for less may not.
+    /// Whether the request or its reply exceeded a size limit of the client or the server. The request then had no
+    /// effect. Retrying it would fail again, but a smaller request may succeed.
     package let isTooLong: Bool
 
     package init(_ code: ZooKeeperError.Code, wasSent: Bool, reason: String) {
@@ -40,7 +40,7 @@ package struct RequestFailure: Error, Equatable, Sendable {
         isTooLong = false
     }
 
-    /// Something was too long; see ``isTooLong``.
+    /// Creates the failure for a request or reply that exceeded a size limit.
     init(tooLong reason: String, _ code: ZooKeeperError.Code = .badArguments) {
         self.code = code
         wasSent = false
@@ -49,30 +49,30 @@ package struct RequestFailure: Error, Equatable, Sendable {
     }
 }
 
-/// A request that waits for its answer. Answers come in the order of sending.
+/// A request that has been sent and awaits its reply. Replies arrive in request order.
 struct SentRequest: Sendable, SequenceNumbered {
-    /// Who waits.
+    /// Determines what the session does with the reply.
     enum Purpose: Equatable, Sendable {
-        /// A caller.
+        /// The reply goes to the waiting caller.
         case caller
-        /// Nobody: the caller has gone, or the machine sent it for itself.
+        /// The reply is discarded, because the caller has cancelled or the session sent the request internally.
         case nobody
-        /// The next request, which is a strong read only if this sync succeeds.
+        /// This is the sync that precedes a linearizable read. If the sync fails, that read must fail too.
         case nextRead
-        /// The machine: the session ends with the answer.
+        /// This is the close request, whose reply ends the session.
         case close
-        /// A caller, and watches end with the answer.
+        /// The reply goes to the caller and, on success, ends the watchers that were removed from this path.
         case removal(NodePath, WatchRemoval)
     }
 
     let number: UInt64
     let xid: Int32
     let operation: OperationCode
-    /// The length of its frame.
+    /// The size of the encoded request, without its length prefix.
     let bytes: Int
     var sentAt: Instant
     var purpose: Purpose
-    /// The watch that the answer arms.
+    /// The watcher to register when the reply arrives.
     var interest: WatchInterest?
 
     var waiter: RequestID? {
@@ -82,14 +82,14 @@ struct SentRequest: Sendable, SequenceNumbered {
         }
     }
 
-    /// What its caller is told of an answer.
+    /// Decodes the reply, and returns the action that delivers the result to the caller.
     func completion(_ header: ReplyHeader, _ reader: inout ByteReader) -> SessionAction {
         let id = RequestID(rawValue: number)
         guard header.error == .ok else { return .complete(id, .refused(header.error)) }
         do throws(DecodingError) {
             return .complete(id, .reply(try ReplyBody.decode(for: operation, from: &reader)))
         } catch {
-            // The frame was whole, so that the next answer can be found: only this one is lost.
+            // The framing is intact, so later replies can still be read and only this request fails.
             let reason = "the answer cannot be read: \(error)"
             return .complete(id, .failed(RequestFailure(.marshallingError, wasSent: true, reason: reason)))
         }
@@ -103,15 +103,15 @@ struct QueuedRequest: Sendable, SequenceNumbered {
     let queuedAt: Instant
     var purpose: SentRequest.Purpose
     var interest: WatchInterest?
-    /// A sync goes in front of it.
+    /// Whether a sync must be sent directly before this request.
     let isLatest: Bool
-    /// Length, header with an empty xid, body. `nil` once the caller has gone.
+    /// The encoded request: length prefix, header with a placeholder xid, and body. It is `nil` after cancellation.
     var frame: [UInt8]?
 }
 
-/// Numbers of ordinary requests: 1 … 2^31 - 2, then 1 again.
+/// Generates the xids of ordinary requests, from 1 to 2^31 - 2 and then from 1 again.
 ///
-/// Source: the reference's client skips 2^31 - 1 (ClientProtocol.md, section 3).
+/// Source: Apache ZooKeeper's client skips 2^31 - 1 (ClientProtocol.md, section 3).
 struct XidCounter: Equatable, Sendable {
     private var next: Int32
 

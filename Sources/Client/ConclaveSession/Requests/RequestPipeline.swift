@@ -1,9 +1,11 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A session's requests from submission to answer: those that wait for a connection, those on their way, and the bytes to send.
+/// Tracks a session's requests from submission to reply. It holds the requests queued for a connection, the requests in
+/// flight, and the output buffer.
 ///
-/// Requests are numbered when they are submitted. Answers come in the order of sending, so one queue serves for matching.
+/// Requests are numbered on submission. Replies arrive in request order, so a single FIFO queue is enough to match
+/// them.
 struct RequestPipeline: Sendable {
     private let limits: (frameBytes: Int, pendingCount: Int, pendingBytes: Int)
     private let timeoutMilliseconds: Int64?
@@ -20,7 +22,7 @@ struct RequestPipeline: Sendable {
         timeoutMilliseconds = options.requestTimeoutMilliseconds
     }
 
-    /// When the oldest request on its way times out.
+    /// The time at which the oldest in-flight request times out.
     var answerDeadline: Instant {
         timeoutMilliseconds.flatMap { sent.first?.sentAt.advanced(byMilliseconds: $0) } ?? .distantFuture
     }
@@ -44,7 +46,7 @@ struct RequestPipeline: Sendable {
         output.writeConnectFrame(request)
     }
 
-    /// Sends a request whose answer the caller matches itself.
+    /// Writes a request to the output without tracking it. The caller is responsible for matching the reply.
     mutating func write(xid: Int32, _ request: ClientRequest) { output.writeRequestFrame(xid: xid, request) }
 
     mutating func takeXid() -> Int32 { xids.take() }
@@ -56,14 +58,15 @@ struct RequestPipeline: Sendable {
         return RequestID(rawValue: nextRequest)
     }
 
-    /// Sends or queues a request of a caller. Nothing is kept of one that exceeds a limit.
+    /// Sends a user's request, or queues it if there is no connection. A request that exceeds a limit throws and is
+    /// discarded.
     mutating func submit(
         _ request: ClientRequest, for purpose: SentRequest.Purpose, _ interest: WatchInterest?, isLatest: Bool,
         isConnected: Bool, now: Instant
     ) throws(RequestFailure) -> RequestID {
         guard sent.count + queue.count < limits.pendingCount, output.count + queuedBytes < limits.pendingBytes
         else { throw RequestFailure(.throttled, wasSent: false, reason: "too many requests are waiting") }
-        // Longer data than a length field can tell cannot be written at all.
+        // Reject huge data before encoding it, because its size could overflow a 32-bit length field.
         if request.dataBytes > Int32.max / 2, let failure = tooLong(request.dataBytes, now: now) { throw failure }
         if isLatest { nextRequest &+= 1 }
         let id = RequestID(rawValue: nextRequest)
@@ -72,9 +75,9 @@ struct RequestPipeline: Sendable {
             if isLatest { writeSync(before: id.rawValue, now: now) }
             let length = write(request, number: id.rawValue, for: purpose, interest, now: now)
             if let failure = tooLong(length, now: now) {
-                // An array keeps its room: that of a request that never goes out is let go.
+                // Replace the buffer if possible, because truncating it would retain the oversized request's memory.
                 if begin == 0 { output = ByteWriter() } else { output.truncate(to: begin) }
-                // The request was the last to be appended.
+                // Undo the tracking of this request, which is the newest entry in `sent`.
                 sent.removeLast()
                 if isLatest { sent.removeLast() }
                 throw failure
@@ -93,12 +96,12 @@ struct RequestPipeline: Sendable {
         return id
     }
 
-    /// Sends a request of the session's own, to which no limit applies.
+    /// Sends an internal request of the session, bypassing the limits on size and count.
     mutating func send(_ request: ClientRequest, for purpose: SentRequest.Purpose, now: Instant) {
         write(request, number: takeRequestID().rawValue, for: purpose, nil, now: now)
     }
 
-    /// Sends the oldest request that has waited; `nil` if none is left.
+    /// Sends and returns the oldest queued request. Returns `nil` if the queue is empty.
     mutating func sendQueued(now: Instant) -> QueuedRequest? {
         guard let request = popQueued(), let frame = request.frame else { return nil }
         if request.isLatest { writeSync(before: request.number, now: now) }
@@ -113,7 +116,7 @@ struct RequestPipeline: Sendable {
         return request
     }
 
-    /// - Returns: whether the request has been sent; `nil` if it is not here.
+    /// Cancels a request. Returns `true` if it is in flight, `false` if it was still queued, or `nil` if it is unknown.
     mutating func cancel(_ id: RequestID) -> Bool? {
         if sent.update(id.rawValue, { if $0.purpose == .caller { $0.purpose = .nobody } }) { return true }
         var freed = 0
@@ -123,12 +126,13 @@ struct RequestPipeline: Sendable {
         return wasQueued ? false : nil
     }
 
-    // MARK: Answers and failures
+    // MARK: Replies and failures
 
-    /// Takes out the request that an answer belongs to; `nil` if the answer is out of order.
+    /// Removes and returns the request that a reply with this xid belongs to. Returns `nil` if the reply is out of
+    /// order.
     mutating func match(xid: Int32) -> SentRequest? { sent.first?.xid == xid ? sent.popFirst() : nil }
 
-    /// What the read is answered with may be old: nobody is to see it.
+    /// Fails the read that follows a failed sync. The read's reply may be stale, so the caller must not see it.
     mutating func refuseNextRead(_ code: ZooKeeperError.Code, into actions: inout [SessionAction]) {
         guard let read = sent.first, read.purpose == .caller else { return }
         _ = sent.update(read.number) { $0.purpose = .nobody }
@@ -140,9 +144,9 @@ struct RequestPipeline: Sendable {
         if let waiter = request.waiter { actions.append(.complete(waiter, .failed(failure))) }
     }
 
-    /// Fails what is on its way.
+    /// Fails all in-flight requests.
     ///
-    /// - Parameter suspectsLength: the server may have closed the connection because it takes no request of that length.
+    /// - Parameter suspectsLength: whether the server may have closed the connection because a request was too large.
     mutating func connectionLost(
         _ reason: String, suspectsLength: Bool, now: Instant, into actions: inout [SessionAction]
     ) {
@@ -180,7 +184,7 @@ struct RequestPipeline: Sendable {
         }
     }
 
-    /// Passes over requests that were cancelled.
+    /// Removes and returns the oldest queued request, skipping cancelled requests.
     private mutating func popQueued() -> QueuedRequest? {
         while let request = queue.popFirst() {
             guard let frame = request.frame else { continue }
@@ -190,12 +194,13 @@ struct RequestPipeline: Sendable {
         return nil
     }
 
-    /// The number in front of a strong read's has been kept free for this.
+    /// Writes the sync that precedes the linearizable read numbered `number`. `submit` has reserved `number - 1` for
+    /// the sync.
     private mutating func writeSync(before number: UInt64, now: Instant) {
         write(.sync(path: .root), number: number - 1, for: .nextRead, nil, now: now)
     }
 
-    /// Why a request of that length is not sent, if it is not.
+    /// Returns a failure if `length` exceeds the client's size limit or the limit inferred for the servers.
     private func tooLong(_ length: Int, now: Instant) -> RequestFailure? {
         guard length <= limits.frameBytes else {
             return RequestFailure(tooLong: TooLong.forClient(length, limit: limits.frameBytes))
@@ -204,7 +209,7 @@ struct RequestPipeline: Sendable {
         return RequestFailure(tooLong: TooLong.forSilentServer(length, from: limit))
     }
 
-    /// - Returns: the length of the request.
+    /// Encodes a request and tracks it as in flight. Returns its size without the length prefix.
     @discardableResult
     private mutating func write(
         _ request: ClientRequest, number: UInt64, for purpose: SentRequest.Purpose, _ interest: WatchInterest?,
@@ -223,7 +228,7 @@ struct RequestPipeline: Sendable {
 }
 
 extension ClientRequest {
-    /// The bytes of nodes' data in it.
+    /// The total size of the node data in this request.
     fileprivate var dataBytes: Int {
         switch self {
         case .create(let request): request.data?.count ?? 0
@@ -235,7 +240,7 @@ extension ClientRequest {
 }
 
 extension ByteWriter {
-    /// Replaces four bytes that have been written.
+    /// Overwrites the four bytes at `offset` with a big-endian integer.
     fileprivate mutating func overwriteInt32(_ value: Int32, at offset: Int) {
         let value = UInt32(bitPattern: value)
         for index in 0..<4 { bytes[offset + index] = UInt8(truncatingIfNeeded: value >> UInt32(24 - 8 * index)) }

@@ -1,7 +1,6 @@
-/// A first-in first-out queue whose elements are found again by a growing number.
+/// A FIFO ring buffer whose elements can be looked up by their increasing sequence numbers.
 ///
-/// Elements leave at the front; an element in the middle is reached by binary search over its number. Storage is a
-/// power of two that doubles when full and is kept.
+/// Lookup is a binary search. The capacity is a power of two, doubles when the buffer is full, and never shrinks.
 @frozen
 package struct SequenceRing<Element: SequenceNumbered> {
     @usableFromInline var slots: [Element?]
@@ -21,10 +20,10 @@ package struct SequenceRing<Element: SequenceNumbered> {
     @inlinable
     package var first: Element? { count == 0 ? nil : slots[head] }
 
-    /// Cost: a step for each slot.
+    /// Returns the sum of `value` over all elements. Cost: O(capacity).
     func sum(of value: (Element) -> Int) -> Int { slots.reduce(0) { $0 + ($1.map(value) ?? 0) } }
 
-    /// The number must be above that of the last element.
+    /// Appends an element, whose number must be greater than the last element's number.
     @inlinable
     package mutating func append(_ element: Element) {
         if count == slots.count { grow() }
@@ -49,8 +48,7 @@ package struct SequenceRing<Element: SequenceNumbered> {
         slots[(head &+ count) & (slots.count &- 1)] = nil
     }
 
-    /// Changes the element with that number, if it is still here.
-    /// - Returns: whether it was.
+    /// Applies `change` to the element with this number. Returns `false` if the ring has no such element.
     @inlinable
     package mutating func update(_ number: UInt64, _ change: (inout Element) -> Void) -> Bool {
         var low = 0
@@ -86,6 +84,6 @@ extension SequenceRing: Sendable where Element: Sendable {}
 
 /// An element of a ``SequenceRing``.
 package protocol SequenceNumbered {
-    /// Greater than that of every element before it.
+    /// The element's sequence number, which is greater than the numbers of all earlier elements.
     var number: UInt64 { get }
 }

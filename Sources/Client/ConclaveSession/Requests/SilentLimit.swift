@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// What a session learns about the longest request of servers that do not tell it.
+/// Infers the request size limit of servers that do not report it.
 ///
-/// Apache ZooKeeper closes the connection when a request is longer than its `jute.maxbuffer`. The caller only sees a lost
-/// connection; whoever repeats the request then loses one connection after the other, for ever.
+/// Apache ZooKeeper closes the connection when a request exceeds its `jute.maxbuffer`. The caller sees only a lost
+/// connection, so a caller that retries would break every new connection, forever. This type detects that pattern, so
+/// that the client can refuse such requests locally.
 ///
 /// ```
 /// trusting ── closed on a long request ──► suspecting ── again, at least as long ──► refusing
@@ -12,25 +13,26 @@ import ConclaveCore
 ///    └────────── one at least as long was answered ─────────────────────────────────────┘
 /// ```
 ///
-/// An outage must not look like a limit. So a request is suspected only if
-/// - it has more than 64 KiB, and more than any that this session's servers have answered;
-/// - the server closed the connection within two seconds: it reads the length first and does not wait for the rest;
-/// - that happened twice, at most a minute apart. A closing after an attempt to connect has failed, as in an outage, counts
-///   half.
+/// An outage must not be mistaken for a limit, so a size is refused only if all of these conditions hold:
+/// - The request is larger than 64 KiB, and larger than any request that has been answered in this session.
+/// - The server closed the connection within two seconds. It checks the length prefix without waiting for the body.
+/// - This happened twice, at most a minute apart. A close that follows a failed connection attempt suggests an outage,
+///   and counts only half.
 ///
-/// And a refusal ends after a minute: the next one may try again.
+/// A refusal expires after a minute, and the next large request is then sent to the server again.
 package struct SilentLimit: Equatable, Sendable {
-    /// Requests up to this length are never suspected: nobody sets `jute.maxbuffer` so low.
+    /// Requests up to this size are never suspected, because `jute.maxbuffer` is not set this low in practice.
     package static let harmlessBytes = 65_536
-    /// A server that refuses a length closes the connection within this time.
+    /// A server that rejects an oversized request is expected to close the connection within this time.
     package static let closingMilliseconds: Int64 = 2_000
-    /// How long a suspicion lasts, and how long a refusal.
+    /// How long a size stays suspected or refused.
     package static let memoryMilliseconds: Int64 = 60_000
 
     private struct Suspicion: Equatable, Sendable {
-        /// The length from which on requests are suspected or refused.
+        /// Requests of at least this size are suspected or refused.
         let bytes: Int
-        /// How often the connection was closed, in halves.
+        /// The evidence so far. Each closed connection adds 2, or 1 after an outage, and a total of 4 confirms the
+        /// limit.
         var halves = 2
         var since: Instant
 
@@ -40,18 +42,18 @@ package struct SilentLimit: Equatable, Sendable {
     }
 
     private var suspicion: Suspicion?
-    /// A suspicion that was confirmed. There may be another one, about shorter requests.
+    /// The confirmed limit. At the same time, `suspicion` may track a smaller size.
     private var refusal: Suspicion?
-    /// Whether no server was found since the last connection was closed.
+    /// Whether a connection attempt has failed since the last call of ``closed(on:sentAt:now:)``.
     private var wereServersAway = false
-    /// The longest request that a server has read, at least ``harmlessBytes``.
+    /// The size of the largest request that a server has answered, or ``harmlessBytes`` if that is greater.
     private var longestTakenBytes = SilentLimit.harmlessBytes
 
     package init() {}
 
     // MARK: Events
 
-    /// A server has answered a request of that length.
+    /// Records that a server has answered a request of this size, which disproves any lower limit.
     package mutating func answered(_ bytes: Int) {
         guard bytes > longestTakenBytes else { return }
         longestTakenBytes = bytes
@@ -59,12 +61,12 @@ package struct SilentLimit: Equatable, Sendable {
         if let limit = refusal?.bytes, bytes >= limit { refusal = nil }
     }
 
-    /// An attempt to connect has failed.
+    /// Records a failed connection attempt, which suggests an outage.
     package mutating func serversWereAway() { wereServersAway = true }
 
-    /// A server has closed the connection.
+    /// Records that a server has closed the connection.
     ///
-    /// - Parameter bytes: the length of the longest request that was not answered, sent at `sentAt`.
+    /// - Parameter bytes: the size of the largest unanswered request, which was sent at `sentAt`.
     package mutating func closed(on bytes: Int, sentAt: Instant, now: Instant) {
         defer { wereServersAway = false }
         guard isSuspicious(bytes, sentAt: sentAt, now: now) else { return }
@@ -79,14 +81,14 @@ package struct SilentLimit: Equatable, Sendable {
         }
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Whether a request of that length may be why the server has closed the connection.
     package func isSuspicious(_ bytes: Int, sentAt: Instant, now: Instant) -> Bool {
         bytes > longestTakenBytes && now.milliseconds(since: sentAt) <= Self.closingMilliseconds
     }
 
-    /// From which length on requests are refused, if one of that length is.
+    /// Returns the inferred limit if a request of this size must be refused, otherwise `nil`.
     @inline(__always)
     package func refuses(_ bytes: Int, now: Instant) -> Int? {
         bytes > longestTakenBytes ? limit(for: bytes, now: now) : nil

@@ -1,17 +1,17 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The sentences for what is longer than one side takes it: always with both numbers.
+/// Builds the error messages for oversized requests and replies. They state the actual size and, if known, the limit.
 enum TooLong {
-    /// This client's own limit.
+    /// Returns the message for a request that exceeds the client's own limit.
     static func forClient(_ bytes: Int, limit: Int) -> String {
         "the request has \(bytes.grouped) bytes, this client sends at most \(limit.grouped) (maximumFrameBytes)"
     }
 
-    /// The server has said so.
+    /// Returns the message for a request that the server has rejected as too large.
     ///
-    /// - Parameter sentBytes: how long the request was. If the server names another length, the request would have become a
-    ///   transaction of that length: with access control lists and identities copied into it.
+    /// - Parameter sentBytes: the size of the request. If the server reports a different size, it refers to the
+    ///   resulting transaction, which also contains copies of ACLs and identities.
     static func forServer(_ refusal: SizeRefusal, sentBytes: Int) -> String {
         let (length, limit) = (refusal.bytes.grouped, refusal.limit.grouped)
         return refusal.bytes == sentBytes
@@ -19,13 +19,13 @@ enum TooLong {
             : "the transaction would have \(length) bytes, the servers take \(limit) (jute.maxbuffer.extrasize)"
     }
 
-    /// Servers have closed the connection instead of saying so.
+    /// Returns the message for a request that exceeds a limit inferred from servers closing the connection.
     static func forSilentServer(_ bytes: Int, from limit: Int) -> String {
         "the request has \(bytes.grouped) bytes; the servers close the connection on requests of \(limit.grouped) bytes, "
             + "as Apache ZooKeeper does above its jute.maxbuffer"
     }
 
-    /// What a lost connection may mean.
+    /// Returns the hint that is added to a connection loss which a large request may have caused.
     static func perhaps(_ bytes: Int) -> String {
         "a request of \(bytes.grouped) bytes may be longer than the server's jute.maxbuffer"
     }

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// The watchers of one path, and what the server has armed for them on the present connection.
+/// The client's watchers of one path, and the watches that the server has set for them on the current connection.
 struct PathWatches: Equatable, Sendable {
-    /// What a server can have armed for one connection and path.
+    /// The kinds of watch that a server can have set for one connection and path.
     struct Armed: OptionSet, Sendable {
         let rawValue: UInt8
         static let data = Armed(rawValue: 1)
@@ -26,8 +26,8 @@ struct PathWatches: Equatable, Sendable {
     var persistent: [WatcherID] = []
     var recursive: [WatcherID] = []
 
-    /// Requests on their way that will arm something; as long as there is one nothing of its kind may be removed at the
-    /// server.
+    /// Counts the in-flight requests that will set a watch, by kind. The client must not remove a kind of watch from
+    /// the server while such a request is in flight.
     var coming = Coming()
     var armed: Armed = []
 
@@ -75,7 +75,7 @@ struct PathWatches: Equatable, Sendable {
         }
     }
 
-    /// What somebody here wants, or is about to want.
+    /// The kinds of watch that a registered watcher or an in-flight request needs.
     private var wanted: Armed {
         var wanted: Armed = []
         if !data.isEmpty || !existence.isEmpty || coming.data > 0 { wanted.insert(.data) }
@@ -89,13 +89,13 @@ struct PathWatches: Equatable, Sendable {
         !children.isEmpty || !persistent.isEmpty || coming.children > 0 || coming.persistent > 0
     }
 
-    /// Whether nothing needs this entry any more.
+    /// Whether this entry can be deleted, because no watch on the path is needed or set.
     var isIdle: Bool { wanted.isEmpty && armed.isEmpty }
 
-    /// What to remove at the server because nobody wants it, and forgets it.
+    /// Returns the server-side watches that no watcher needs, and marks them as removed.
     ///
-    /// Next to a persistent watch nothing is removed on its own: a 3.8 server keeps one mode per path and would take
-    /// the others along (ZOOKEEPER-4466, -4471).
+    /// On a path with a persistent watch, watches are only removed all at once. Apache ZooKeeper 3.8 keeps one watch
+    /// mode per path, so removing one watch would also remove the others (ZOOKEEPER-4466, ZOOKEEPER-4471).
     mutating func takeUnwanted() -> WatchRemoval? {
         let unwanted = armed.subtracting(wanted)
         guard !unwanted.isEmpty else { return nil }

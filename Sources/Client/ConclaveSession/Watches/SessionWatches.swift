@@ -1,26 +1,27 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Every watcher of a session: who is told about an event, and what a new connection must arm again.
+/// The registry of a session's watchers. It decides which watchers receive an event, and which watches must be restored
+/// after reconnecting.
 ///
-/// A watcher enters when the answer to its request arrives, never before: a lost answer leaves nothing behind. Paths
-/// are the server's, with the chroot.
+/// A watcher is registered only when the reply to its request arrives, so a lost reply leaves no watcher behind. All
+/// paths include the chroot prefix.
 struct SessionWatches: Sendable {
     private var paths: [NodePath: PathWatches] = [:]
     private var homes: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
-    /// How many recursive watchers there are; without any, events need no look at the paths above them.
+    /// The number of recursive watchers. While it is zero, dispatching an event skips the lookup of ancestor paths.
     private var recursiveCount = 0
     /// Watchers that end with the connection; see ``SessionMachine/submitOptionalWatch(_:at:now:)``.
     private var optional: Set<WatcherID> = []
     private var lastID: UInt64 = 0
-    /// Requests that arm watches again and are not answered yet, as they were sent.
+    /// The unanswered setWatches requests, in the order in which they were sent.
     private var rearming: [SetWatches] = []
-    /// The longest such request; shorter after a server has refused one.
+    /// The size limit for a setWatches request. It is lowered after a server rejects such a request.
     private var chunkBytes: Int
 
     init(maximumFrameBytes: Int) { chunkBytes = min(WatchChunks.defaultLimitBytes, maximumFrameBytes) }
 
-    /// How many watchers there are.
+    /// The number of registered watchers.
     var count: Int { homes.count }
     var isRearming: Bool { !rearming.isEmpty }
 
@@ -31,17 +32,18 @@ struct SessionWatches: Sendable {
 
     // MARK: Requests
 
-    /// A request that will arm a watch is on its way to the server.
+    /// Records that a request which will set a watch has been sent.
     mutating func expect(_ interest: WatchInterest) {
         paths[interest.path, default: PathWatches()].coming[interest.kind] += 1
     }
 
-    /// The request was answered.
+    /// Handles the reply to a request that sets a watch, and registers the watcher if the watch was set.
     ///
-    /// - Parameter isWanted: false if the caller has gone meanwhile: then nobody is entered.
+    /// - Parameter isWanted: `false` if the caller no longer wants the watch, in which case the watcher is not
+    ///   registered.
     mutating func answered(_ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool) {
         guard error == .ok || (interest.kind == .existence && error == .noNode) else { return forget(interest) }
-        // If the node is there, the watch is one of its data from now on.
+        // An existence watch on a node that exists is treated as a data watch.
         let kind = interest.kind == .existence && error == .ok ? .data : interest.kind
         paths[interest.path, default: PathWatches()].armed.insert(PathWatches.Armed(kind))
         forget(interest)
@@ -80,8 +82,7 @@ struct SessionWatches: Sendable {
 
     // MARK: Events
 
-    /// Who hears an event. One-shot watchers leave by it.
-    /// - Returns: in the order of their registration.
+    /// Returns the watchers that receive an event, in registration order, and unregisters those that are one-shot.
     mutating func fired(_ kind: WatchEvent.Kind, at path: NodePath) -> [WatcherID] {
         var told: [WatcherID] = []
         if var entry = paths[path] {
@@ -100,7 +101,8 @@ struct SessionWatches: Sendable {
         return told.sorted()
     }
 
-    /// Source: ClientProtocol.md, section 14, "watch bookkeeping".
+    /// Returns the kinds of one-shot watch that an event triggers. Source: ClientProtocol.md, section 14, "watch
+    /// bookkeeping".
     private static func fired(by kind: WatchEvent.Kind) -> [WatcherKind] {
         switch kind {
         case .created, .dataChanged: [.data, .existence]
@@ -109,7 +111,7 @@ struct SessionWatches: Sendable {
         }
     }
 
-    /// The path and every path above it, the root first.
+    /// Returns the path and all its ancestors, starting with the root.
     private static func prefixes(of path: NodePath) -> [NodePath] {
         var prefixes = [NodePath.root]
         let slash = UInt8(ascii: "/")
@@ -120,10 +122,10 @@ struct SessionWatches: Sendable {
         return prefixes
     }
 
-    // MARK: Leaving
+    // MARK: Removing watchers
 
-    /// A watcher is not interested any more.
-    /// - Returns: what the server can forget, if this was the last.
+    /// Unregisters a watcher.
+    /// - Returns: the watch to remove from the server, if no other watcher needs it.
     mutating func drop(_ watcher: WatcherID) -> (path: NodePath, removal: WatchRemoval)? {
         if !optional.isEmpty { optional.remove(watcher) }
         guard let home = homes.removeValue(forKey: watcher), var entry = paths[home.path] else { return nil }
@@ -133,7 +135,7 @@ struct SessionWatches: Sendable {
         return takeUnwanted(at: home.path)
     }
 
-    /// What the server has armed at a path although nobody wants it.
+    /// Returns the server-side watches on `path` that no watcher needs, and marks them as removed.
     mutating func takeUnwanted(at path: NodePath) -> (path: NodePath, removal: WatchRemoval)? {
         guard var entry = paths[path] else { return nil }
         let removal = entry.takeUnwanted()
@@ -141,7 +143,7 @@ struct SessionWatches: Sendable {
         return removal.map { (path, $0) }
     }
 
-    /// The server has removed watches of a path: their watchers leave.
+    /// Unregisters and returns the watchers whose watches the server has removed.
     mutating func removed(_ removal: WatchRemoval, at path: NodePath) -> [WatcherID] {
         switch removal {
         case .data: remove([.data, .existence], at: path)
@@ -164,7 +166,7 @@ struct SessionWatches: Sendable {
         return gone.sorted()
     }
 
-    /// Everybody leaves.
+    /// Unregisters and returns all watchers.
     mutating func removeAll() -> [WatcherID] {
         let all = homes.keys.sorted()
         (paths, homes, recursiveCount, rearming) = ([:], [:], 0, [])
@@ -173,7 +175,7 @@ struct SessionWatches: Sendable {
 
     // MARK: Connections
 
-    /// The connection is gone, and with it everything that the server had armed and every request on its way.
+    /// Forgets the server-side watches and in-flight requests, which end with the connection. Watchers stay registered.
     mutating func connectionLost(byServer: Bool) {
         if byServer, isRearming { chunkBytes = max(chunkBytes / 2, WatchChunks.shortestBytes) }
         rearming = []
@@ -184,11 +186,11 @@ struct SessionWatches: Sendable {
         paths = paths.filter { !$0.value.isIdle }
     }
 
-    /// What a new connection must arm, cut into requests of limited length; from now on the server is taken to
-    /// have it armed.
+    /// Returns the size-limited setWatches requests that restore all watches on a new connection, and marks the watches
+    /// as set.
     ///
-    /// A path whose data somebody watches and whose existence somebody else does goes into both lists: the server fires
-    /// at most one of them.
+    /// A path with both a data watcher and an existence watcher appears in both lists. The server fires at most one of
+    /// the two watches.
     mutating func rearm(since zxid: Zxid) -> [SetWatches] {
         var chunks = WatchChunks(since: zxid, limitBytes: chunkBytes)
         for path in paths.keys.sorted() {
@@ -203,12 +205,13 @@ struct SessionWatches: Sendable {
         return rearming
     }
 
-    /// - Returns: the request that is answered; `nil` if none was sent.
+    /// Removes and returns the oldest unanswered setWatches request, or `nil` if none is outstanding.
     mutating func rearmAnswered() -> SetWatches? { isRearming ? rearming.removeFirst() : nil }
 
-    /// Cuts a request that was too long for the server into shorter ones, without what nobody wants any more.
+    /// Splits a setWatches request that the server rejected as too large, omitting paths that no longer have watchers.
     ///
-    /// - Returns: also the watchers of paths that do not fit into a request of their own: they leave.
+    /// - Returns: the smaller requests, and the watchers that were unregistered because their path alone exceeds the
+    ///   limit.
     mutating func divide(_ refused: SetWatches, limitBytes: Int) -> (requests: [SetWatches], gone: [WatcherID]) {
         var chunks = WatchChunks(since: refused.relativeZxid, limitBytes: limitBytes)
         var gone: [WatcherID] = []

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Cuts watches into requests that arm them again, none longer than a limit.
+/// Packs watched paths into setWatches requests that each stay within a size limit.
 struct WatchChunks {
     private let zxid: Zxid
     private let limitBytes: Int
@@ -9,9 +9,10 @@ struct WatchChunks {
     private var last: SetWatches
     private var bytes = SetWatches.emptyFrameBytes
 
-    /// What the reference's client uses, far below the limit of every server.
+    /// The request size that Apache ZooKeeper's client uses. It is far below the usual server limit.
     static let defaultLimitBytes = 131_072
-    /// Requests are never made shorter than this because connections were lost.
+    /// The client halves the size limit when a server closes the connection during setWatches, but never below this
+    /// size.
     static let shortestBytes = 1_024
 
     init(since zxid: Zxid, limitBytes: Int) {
@@ -20,13 +21,13 @@ struct WatchChunks {
         last = SetWatches(relativeZxid: zxid)
     }
 
-    /// Whether a path fits into a request of its own.
+    /// Returns whether a request that contains only this path stays within the limit.
     static func fits(_ path: NodePath, limitBytes: Int) -> Bool {
         SetWatches.emptyFrameBytes + path.cost <= limitBytes
     }
 
     mutating func add(_ path: NodePath, _ kind: WatcherKind) {
-        // A request has at least one path.
+        // Never emit an empty request, even if this path alone exceeds the limit.
         if !last.isEmpty, bytes + path.cost > limitBytes {
             cut.append(last)
             last = SetWatches(relativeZxid: zxid)
@@ -36,20 +37,21 @@ struct WatchChunks {
         last[kind].append(path)
     }
 
-    /// The requests; none without a watch.
+    /// The packed requests. The array is empty if no path was added.
     var requests: [SetWatches] { last.isEmpty ? cut : cut + [last] }
 }
 
 extension NodePath {
-    /// What it takes in a request: its length field too.
+    /// The encoded size of this path, including its length prefix.
     fileprivate var cost: Int { utf8.count + 4 }
 }
 
 extension SetWatches {
-    /// Header, zxid and the lengths of five lists.
+    /// The size of a request without paths: the header, the zxid and the counts of five lists.
     static let emptyFrameBytes = 8 + 8 + 5 * 4
 
-    /// The length of the request's frame at most; setWatches has two lists less.
+    /// An upper bound for the encoded size. It is exact for setWatches2, while the older setWatches has two fewer
+    /// lists.
     var frameBytes: Int {
         WatcherKind.inOrder.reduce(Self.emptyFrameBytes) { $0 + self[$1].reduce(0) { $0 + $1.cost } }
     }

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The machine's name for one watcher. Grows.
+/// Identifies one watcher within a session. Later watchers have higher ids.
 package struct WatcherID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
 
@@ -9,24 +9,24 @@ package struct WatcherID: Hashable, Comparable, Sendable {
     package static func < (left: WatcherID, right: WatcherID) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// What a watcher wants to hear.
+/// The kind of changes that a watcher is notified of.
 package enum WatcherKind: Hashable, Sendable {
-    /// Once: the node's data changed or the node went. Armed by getData.
+    /// Fires once, when the node's data changes or the node is deleted. Set by getData.
     case data
-    /// Once: the node came, changed or went. Armed by exists, whether there is a node or not.
+    /// Fires once, when the node is created, changed or deleted. Set by exists, even if the node is missing.
     case existence
-    /// Once: a child came or went, or the node itself went. Armed by getChildren.
+    /// Fires once, when a child is created or deleted, or the node itself is deleted. Set by getChildren.
     case children
-    /// Until removed: everything about one path.
+    /// Fires for every event on one path, until the watch is removed.
     case persistent
-    /// Until removed: nodes coming, changing and going at a path and everywhere below.
+    /// Fires whenever a node at or below the path is created, changed or deleted, until the watch is removed.
     case recursive
 }
 
-/// A watcher that a request is going to arm.
+/// Describes the watcher to register when a request succeeds.
 package struct WatchInterest: Equatable, Sendable {
     package let kind: WatcherKind
-    /// With the chroot.
+    /// The watched path, including the chroot prefix.
     package let path: NodePath
     package let watcher: WatcherID
 
@@ -37,11 +37,11 @@ package struct WatchInterest: Equatable, Sendable {
     }
 }
 
-/// Which watches of a path go. The raw value is what removeWatches carries.
+/// Selects which watches on a path to remove. The raw value is the type field of a removeWatches request.
 package enum WatchRemoval: Int32, Hashable, Sendable {
     case children = 1
-    /// Those of getData and of exists.
+    /// The watches set by getData and exists.
     case data = 2
-    /// All, persistent ones included.
+    /// All watches, including persistent watches.
     case any = 3
 }

@@ -3,8 +3,8 @@ import ConclaveSession
 import ConclaveSystem
 import Synchronization
 
-/// A client for the life of a process: made without waiting, it has a session whenever one is needed, and a new one when
-/// that was lost.
+/// A long-lived client that opens a session on demand and replaces a session that has expired. Creating the client does
+/// not wait for a server.
 ///
 /// ```swift
 /// try await withEnsembleClient(connectingTo: "zk1:2181,zk2:2181,zk3:2181/shop") { ensemble in
@@ -13,15 +13,16 @@ import Synchronization
 /// }
 /// ```
 ///
-/// - **Recipes** go on over lost sessions where their promise allows it: who waits waits on with the next session, who
-///   follows something goes on to follow it, a registration comes back. A **hold** (a lock, a lease, a term) is lost with its
-///   session, once, as its grant tells. A call that may have changed something when the session was lost throws
-///   `sessionExpired`; the next call uses the next session.
-/// - **While no server can be reached** single requests throw `unreachable` after `connectTimeout`; recipes wait for as long
-///   as they were asked to.
-/// - **Identities** come from the options' `credentials`: one that is added with `authenticate` is that of one session.
-/// - **In a service** ``run()`` keeps a session at all times and closes it in the end. Without it sessions are made when
-///   they are needed.
+/// - **Recipes** continue in the next session where their guarantees allow it: waiters keep waiting, caches and
+///   observers keep updating, and registrations are recreated. A **hold** (a lock, a lease or a leadership term) is
+///   lost with its session, and its grant reports that once. A call that may have changed data when the session expired
+///   throws `sessionExpired`, and the next call uses a new session.
+/// - **While no server can be reached**, single requests throw `unreachable` after `connectTimeout`. Recipes wait until
+///   their own timeouts.
+/// - **Identities** come from the `credentials` option. An identity added with `authenticate` lasts for only one
+///   session.
+/// - **In a service**, call ``run()`` to keep a session open at all times and close it on shutdown. Otherwise, sessions
+///   are opened on demand.
 public final class EnsembleClient: SessionSource {
     private struct State {
         var session: ZooKeeperClient?
@@ -31,17 +32,17 @@ public final class EnsembleClient: SessionSource {
 
     private let servers: String
     private let runtime: @Sendable () -> any ClientRuntime
-    /// Locked once for all sessions.
+    /// The session file, which stays locked across all sessions of this client.
     private let sessionFile: SessionFile?
     private let state: Mutex<State>
 
-    /// A client of these servers. Does not wait, and does not look for them yet, except to end the session that a dead process
-    /// has left in the options' `sessionFile`.
+    /// Creates a client without waiting. It does not contact the servers yet, except to close a session that a dead
+    /// process has left in the options' `sessionFile`.
     ///
     /// - Parameters:
     ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
-    ///   - options: those of each session.
-    /// - Throws: `badArguments` for what cannot be a connect string or options, and for a session file that is in use.
+    ///   - options: the options for each session.
+    /// - Throws: `badArguments` if the connect string or the options are invalid, or if the session file is in use.
     public convenience init(
         connectingTo servers: String, options: ZooKeeperClient.Options = .init()
     ) throws(ZooKeeperError) {
@@ -49,7 +50,7 @@ public final class EnsembleClient: SessionSource {
         try self.init(connectingTo: servers, options: options) { SystemRuntime(loop: loop) }
     }
 
-    /// On other runtimes than the system's: one for each session.
+    /// Creates a client with a custom runtime, such as a simulator's. The closure is called once for each session.
     package init(
         connectingTo servers: String, options: ZooKeeperClient.Options,
         on runtime: @escaping @Sendable () -> any ClientRuntime
@@ -67,9 +68,10 @@ public final class EnsembleClient: SessionSource {
         state = Mutex(State(options: options))
     }
 
-    /// The present session; a new one if the last was lost. Returns at once: requests wait until it has come to be.
+    /// The current session, or a new session if the previous one has ended. This returns immediately, and requests wait
+    /// until the session is established.
     ///
-    /// Do not keep it for longer than a piece of work takes.
+    /// Use the returned client for one unit of work only, because it stops working when its session expires.
     public var session: ZooKeeperClient {
         state.withLock { state in
             if let session = state.session, !session.state.isOver || state.isClosed { return session }
@@ -81,7 +83,7 @@ public final class EnsembleClient: SessionSource {
             } catch {
                 preconditionFailure("connect string and options were good before: \(error)")
             }
-            // Only the first one can go on with what was before.
+            // Only the first session may resume an existing session.
             state.options.resume = nil
             state.session = session
             if state.isClosed { session.driver.closeInBackground() }
@@ -89,29 +91,30 @@ public final class EnsembleClient: SessionSource {
         }
     }
 
-    /// The last session that was made, if there is one; makes none.
+    /// The most recent session, if any. Unlike ``session``, this never opens a new one.
     package var latest: ZooKeeperClient? { state.withLock { $0.session } }
 
-    /// Returns when there is a session.
+    /// Waits until a session is established.
     ///
-    /// - Throws: `unreachable` if no server gave one within the options' `connectTimeout`, `authenticationFailed`,
-    ///   `closed`, `cancelled`.
+    /// - Throws: `unreachable` if no server granted a session within the options' `connectTimeout`;
+    ///   `authenticationFailed`, `closed` or `cancelled`.
     public func ready() async throws(ZooKeeperError) {
         try await ask { session throws(ZooKeeperError) in try await session.waitUntilConnected("connect to \(servers)")
         }
     }
 
-    /// Keeps a session until the calling task is cancelled or ``close()`` is called, and returns when it is closed.
+    /// Keeps a session open until the calling task is cancelled or ``close()`` is called, and returns once the client
+    /// is closed.
     ///
-    /// The session is closed after the bodies of its locks, terms and other scopes have ended; see ``ZooKeeperClient/close()``.
+    /// The session is closed only after the bodies of its locks, leadership terms and other scopes have ended; see
+    /// ``ZooKeeperClient/close()``.
     ///
-    /// - Throws: why no session can be had, if that stays so: `authenticationFailed`. An ensemble that cannot be reached is
-    ///   looked for until it can.
+    /// - Throws: a permanent failure, which is `authenticationFailed`. An unreachable ensemble is retried indefinitely.
     public func run() async throws(ZooKeeperError) {
         var failure: ZooKeeperError?
         // The loop throws only if the task is cancelled or the client is closed between two sessions.
         try? await SessionLoop.given(self).run { session -> Void? in
-            // Ends with the session, or when the task is cancelled.
+            // This loop ends when the session ends or the task is cancelled.
             for await _ in session.states {}
             if Task.isCancelled || state.withLock({ $0.isClosed }) { return () }
             let error = session.driver.overError(attempted: "connect to \(servers)", path: nil)
@@ -125,11 +128,12 @@ public final class EnsembleClient: SessionSource {
         if let failure { throw failure }
     }
 
-    /// The same, and also returns when something else has: for groups of services, which ask theirs to end instead of
-    /// cancelling them. Such a group should end this one last.
+    /// Works like ``run()``, but also shuts down when `end` returns. This suits service groups that request a graceful
+    /// shutdown instead of cancelling their services. Such a group should stop this client last.
     ///
-    /// - Parameter end: is waited for; what it throws only means that it has ended. It is cancelled when the client was closed.
-    /// - Throws: as ``run()``.
+    /// - Parameter end: waits for the shutdown request. Throwing counts as returning. The closure is cancelled if the
+    ///   client is closed first.
+    /// - Throws: the same errors as ``run()``.
     public func run(until end: @escaping @Sendable () async throws -> Void) async throws(ZooKeeperError) {
         let error = await withTaskGroup(of: ZooKeeperError?.self) { group in
             group.addTask {
@@ -141,7 +145,7 @@ public final class EnsembleClient: SessionSource {
                 }
             }
             group.addTask {
-                // However it ends, it has ended.
+                // An error from `end` requests the shutdown just as a normal return does.
                 try? await end()
                 return nil
             }
@@ -152,7 +156,8 @@ public final class EnsembleClient: SessionSource {
         if let error { throw error }
     }
 
-    /// Ends the session in order, and there is no other: calls throw `closed`. See ``ZooKeeperClient/close()``.
+    /// Closes the current session gracefully and opens no more sessions. Later calls throw `closed`. See
+    /// ``ZooKeeperClient/close()``.
     public func close() async {
         let session = state.withLock { state in
             state.isClosed = true
@@ -160,14 +165,14 @@ public final class EnsembleClient: SessionSource {
         }
         await session?.close()
         sessionFile?.release()
-        // One that had given up before would go on saying that nobody can be reached.
+        // Forget a session that never connected, or later calls would throw `unreachable` instead of `closed`.
         if session?.driver.overError(attempted: "close", path: nil).code == .unreachable {
             state.withLock { $0.session = nil }
         }
     }
 }
 
-/// Runs a body with a client for all of its sessions, and closes the client last, whatever happens.
+/// Runs `body` with an ``EnsembleClient``, and closes the client afterwards, even if `body` throws or is cancelled.
 ///
 /// ```swift
 /// try await withEnsembleClient(connectingTo: "zk1:2181,zk2:2181,zk3:2181") { ensemble in
@@ -175,13 +180,14 @@ public final class EnsembleClient: SessionSource {
 /// }
 /// ```
 ///
-/// It does not wait for a server, so a service starts during an outage. ``EnsembleClient/ready()`` does.
+/// This function does not wait for a server, so a service can start during an outage. Call ``EnsembleClient/ready()``
+/// to wait.
 ///
 /// - Parameters:
 ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
-///   - options: those of each session.
-///   - body: keeps the caller's isolation.
-/// - Throws: what the body throws; `badArguments` for what cannot be a connect string or options.
+///   - options: the options for each session.
+///   - body: the work to do, which runs with the caller's actor isolation.
+/// - Throws: any error from `body`, or `badArguments` if the connect string or the options are invalid.
 public func withEnsembleClient<R>(
     connectingTo servers: String, options: ZooKeeperClient.Options = .init(),
     _ body: (EnsembleClient) async throws -> R

@@ -2,8 +2,8 @@ public import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 
-/// One session with a ZooKeeper ensemble: every operation of the protocol, watches, and how long to believe in the
-/// session.
+/// One session with a ZooKeeper ensemble. It offers every operation of the protocol, including watches, and reports how
+/// long the session is certain to be alive.
 ///
 /// ```swift
 /// let client = try await ZooKeeperClient.connect(to: "127.0.0.1:2181/shop")
@@ -13,42 +13,43 @@ import ConclaveSystem
 /// await client.close()
 /// ```
 ///
-/// The connection is kept and replaced by itself; a lost **session** is final: a new one is a new client, never silent.
+/// The client reconnects automatically, but it never replaces an expired **session**. A new session needs a new client.
 ///
-/// - Calls go out in call order. Those that were on their way when a connection was lost throw `connectionLoss`: their
-///   outcome is **unknown**. Calls made while there is no connection wait for the next one.
-/// - Cancelling the calling task ends the wait with `cancelled`; if the request was sent it may still take effect.
-/// - A client that is dropped without ``close()`` ends its session by itself.
-/// - All clients of a process share one thread for their connections; it runs no user code.
+/// - Requests are sent in call order. Requests in flight when the connection is lost throw `connectionLoss`, and their
+///   outcome is **unknown**. Calls made while disconnected wait for the next connection.
+/// - Cancelling the calling task ends the wait with `cancelled`. A request that was already sent may still take effect.
+/// - A client that is released without ``close()`` closes its session in the background.
+/// - All clients in a process share one I/O thread, which runs no user code.
 public final class ZooKeeperClient: Sendable {
     package let driver: SessionDriver
 
-    /// What this session runs on; see ``ClientRuntime``.
+    /// The clocks, tasks and network that this session uses.
     package var runtime: any ClientRuntime { driver.runtime }
 
-    /// What is being removed for those who have given it up.
+    /// Counts the background tasks that clean up after cancelled or failed calls.
     package let cleanups = CleanupCounter()
 
     /// The repairs of persistent nodes that ``close()`` waits for.
     package let repairs = PendingRepairs()
 
-    /// The bodies that ``close()`` waits for.
+    /// The running bodies of `withLock` and similar methods, which ``close()`` waits for.
     package let scopes = OpenScopes()
 
-    /// What recipes remember for as long as the session lasts.
+    /// Per-session storage for recipes.
     package let locals = SessionLocals()
 
-    /// How another client reaches this session.
+    /// The servers and options that another client needs in order to connect to this session.
     package let access: SessionAccess
 
-    /// The session file, unless that belongs to an ``EnsembleClient``.
+    /// The session file that this client must release. It is `nil` if there is none or an ``EnsembleClient`` owns the
+    /// file.
     private let ownFile: SessionFile?
 
-    /// Begins to connect; requests wait until there is a session.
+    /// Starts connecting without waiting. Requests are queued until the session is established.
     ///
     /// - Parameters:
-    ///   - isInOutage: whether the servers are known to be away.
-    ///   - sharedFile: the options' session file, if the caller keeps it locked for one session after the other.
+    ///   - isInOutage: whether the servers are already known to be unreachable.
+    ///   - sharedFile: the session file, if the caller keeps it locked across successive sessions.
     package init(
         connectingTo servers: String, options: Options, on runtime: any ClientRuntime, isInOutage: Bool = false,
         sharedFile: SessionFile? = nil
@@ -71,18 +72,18 @@ public final class ZooKeeperClient: Sendable {
     /// Connects and waits for the session.
     ///
     /// - Parameters:
-    ///   - servers: `host:port,host:port/chroot`; ports default to 2181, IPv6 numbers stand in brackets, names are
-    ///     resolved anew for every attempt.
-    ///   - options: timeouts, credentials and limits of the session.
-    /// - Throws: `unreachable` if no server gave a session in time, `authenticationFailed`, `sessionExpired` for a
-    ///   resumed session that is gone, `badArguments`, `cancelled`. Nothing is left behind then.
+    ///   - servers: a connect string, `host:port,host:port/chroot`. Ports default to 2181, IPv6 addresses go in
+    ///     brackets, and host names are resolved again for every attempt.
+    ///   - options: the session's timeouts, credentials and limits.
+    /// - Throws: `unreachable` if no server granted a session in time, `sessionExpired` if the session to resume has
+    ///   expired, `authenticationFailed`, `badArguments` or `cancelled`. A failed call needs no cleanup.
     public static func connect(
         to servers: String, options: Options = Options()
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
         try await connect(to: servers, options: options, on: try SystemRuntime())
     }
 
-    /// Connects on another runtime than the system's.
+    /// Connects with a custom runtime, such as a simulator's.
     package static func connect(
         to servers: String, options: Options, on runtime: any ClientRuntime
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
@@ -90,14 +91,15 @@ public final class ZooKeeperClient: Sendable {
         do {
             try await client.waitUntilConnected("connect to \(servers)")
         } catch {
-            // The caller may try again at once, and nobody has used this session.
+            // Unlock the file now, because the caller may retry immediately. This is safe because the session was never
+            // used.
             client.ownFile?.release()
             throw error
         }
         return client
     }
 
-    /// Returns when there is a session; throws why there is none.
+    /// Waits until the session is established, or throws the reason why it could not be.
     func waitUntilConnected(_ attempted: String) async throws(ZooKeeperError) {
         for await state in states {
             switch state {
@@ -108,22 +110,23 @@ public final class ZooKeeperClient: Sendable {
                 throw driver.overError(attempted: attempted, path: nil)
             }
         }
-        // The states end early only when the task is cancelled.
+        // The sequence ends without a final state only if the task is cancelled.
         throw ZooKeeperError(.cancelled, message: attempted + ": the task was cancelled")
     }
 
-    /// Ends the session in order: calls sent before are answered first, the session's ephemeral nodes are gone when it
-    /// returns.
+    /// Closes the session gracefully. Requests that were already sent are answered first, and the session's ephemeral
+    /// nodes are deleted by the time this returns.
     ///
-    /// First the bodies of scopes such as `withLock` are cancelled and waited for, at most for the session's timeout, so that
-    /// nobody else is granted what they still work with. A body that calls this, also in a child task, is not waited for.
+    /// The client first cancels the bodies of scopes such as `withLock` and waits for them, for at most the session
+    /// timeout, so that no other client acquires a resource that is still in use. It does not wait for a body that
+    /// calls `close()` itself, directly or in a child task.
     ///
     /// Then the client finishes its repairs of persistent nodes, such as putting back the item of a cancelled `take`,
     /// again for at most the session's timeout. It reports each unfinished one as a `failed` ``RecipeEvent``.
     ///
-    /// Calls that were not sent yet fail with `closed`. Waits at most three seconds for a server that does not answer;
-    /// the session then ends by its timeout. ``Options/instruments`` have heard everything then. May be called repeatedly and from
-    /// several tasks; does not end early on cancellation.
+    /// Unsent calls fail with `closed`. If the server does not reply within three seconds, the method returns and the
+    /// session is left to time out. On return, ``Options/instruments`` have received all events. This method may be
+    /// called repeatedly and concurrently, and it ignores cancellation.
     public func close() async {
         await scopes.drain(within: sessionTimeout, on: runtime)
         await cleaner.finishRepairs(within: sessionTimeout)
@@ -131,37 +134,38 @@ public final class ZooKeeperClient: Sendable {
         ownFile?.release()
     }
 
-    /// The session. Changes only for a client that began at a read-only server, when it finds one with a quorum.
+    /// The session's id. It changes only when a client that started on a read-only server reaches a server with a
+    /// quorum.
     public var sessionID: SessionID { driver.identity.session }
 
-    /// What another client needs to go on with this session.
+    /// The id and password with which another client can resume this session.
     public var ticket: SessionTicket { driver.ticket }
 
-    /// The servers end the session after this much silence: the value that they have chosen.
+    /// The session timeout that the servers have granted. They expire the session if they hear nothing for this long.
     public var sessionTimeout: Duration { .milliseconds(driver.timeoutMilliseconds) }
 
-    /// The part of the tree that this client sees as the whole; `/` if that is everything.
+    /// The path that this client treats as its root, or `/` if it sees the whole tree.
     public var chroot: String { driver.chroot.path.text }
 
-    /// Where the session stands.
+    /// The current state of the session.
     public var state: SessionState { driver.sessionState }
 
-    /// The states from now on, the present one first.
+    /// A sequence of the session's states, starting with the current state.
     public var states: SessionStates { SessionStates(driver: driver) }
 }
 
-/// What is printed of a client never contains a password or a credential.
+/// Printing or dumping a client never reveals a password or credential.
 extension ZooKeeperClient: CustomStringConvertible, CustomReflectable {
-    /// The session and where it stands.
+    /// The session's id and state.
     public var description: String { "ZooKeeperClient(\(sessionID), \(state))" }
 
-    /// Shows no more than the session, its state and the chroot.
+    /// A mirror that exposes only the session id, the state and the chroot.
     public var customMirror: Mirror {
         Mirror(self, children: ["sessionID": sessionID, "state": state, "chroot": chroot])
     }
 }
 
-/// Connects, runs `body` and closes the client, whatever happens.
+/// Connects, runs `body`, and closes the client afterwards, even if `body` throws or is cancelled.
 public func withZooKeeperClient<R>(
     connectedTo servers: String, options: ZooKeeperClient.Options = .init(),
     _ body: (ZooKeeperClient) async throws -> R

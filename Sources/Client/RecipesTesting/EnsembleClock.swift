@@ -2,29 +2,30 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The clock of a ``TestEnsemble``: it runs like the machine's, and jumps when ``TestEnsemble/advance(by:)`` is called.
+/// The clock of a ``TestEnsemble``. It runs in real time, and also jumps forward when ``TestEnsemble/advance(by:)`` is
+/// called.
 ///
-/// Give it to code of your own that takes a `Clock`, so that its time passes together with that of the recipes.
+/// Pass it to your own code that takes a `Clock`, so that your code and the recipes see the same time.
 public final class EnsembleClock: Clock {
     /// A moment on this clock.
     public struct Instant: InstantProtocol {
         let value: ConclaveCore.Instant
 
-        /// So much later.
+        /// Returns the instant that is `duration` later.
         public func advanced(by duration: Duration) -> Instant { Instant(value: value.advanced(by: duration)) }
 
         /// The time from this moment to another one.
         public func duration(to other: Instant) -> Duration { other.value.duration(since: value) }
 
-        /// The earlier moment is the smaller one.
+        /// Returns whether `left` is earlier than `right`.
         public static func < (left: Instant, right: Instant) -> Bool { left.value < right.value }
     }
 
     private struct State {
         var skipped = Duration.zero
-        /// What is added to the machine's time of day, besides what was skipped.
+        /// The offset from `setTimeOfDay`, which is added to the system's wall-clock time in addition to `skipped`.
         var dateShiftMilliseconds: Int64 = 0
-        /// How many tasks wait for each moment.
+        /// The number of sleeping tasks for each deadline.
         var sleepers: [Instant: Int] = [:]
         var nextJump = OneShot<Void>()
         var nextSleeper = OneShot<Void>()
@@ -34,10 +35,10 @@ public final class EnsembleClock: Clock {
 
     init() {}
 
-    /// The present moment.
+    /// The current time, including all jumps.
     public var now: Instant { Instant(value: SystemClock.now().advanced(by: state.withLock(\.skipped))) }
 
-    /// That of the machine's clock.
+    /// The resolution of the system's continuous clock.
     public var minimumResolution: Duration { ContinuousClock().minimumResolution }
 
     /// The time of day, in milliseconds since 1970.
@@ -45,13 +46,14 @@ public final class EnsembleClock: Clock {
         SystemClock.wallTime().milliseconds + state.withLock { $0.skipped.wholeMilliseconds + $0.dateShiftMilliseconds }
     }
 
-    /// Sets the time of day, in milliseconds since 1970, as an operator would. No time passes by that, and nobody wakes.
+    /// Sets the wall-clock time, in milliseconds since 1970, as an operator would. This does not change ``now`` or wake
+    /// any sleeping task.
     public func setTimeOfDay(milliseconds: Int64) {
         let machine = SystemClock.wallTime().milliseconds
         state.withLock { $0.dateShiftMilliseconds = milliseconds - machine - $0.skipped.wholeMilliseconds }
     }
 
-    /// Returns when the clock has come to a moment, by itself or by a jump. Throws if the task is cancelled.
+    /// Sleeps until the clock reaches `deadline`, in real time or by a jump. Throws if the task is cancelled.
     public func sleep(until deadline: Instant, tolerance: Duration? = nil) async throws(CancellationError) {
         state.withLock { state in
             state.sleepers[deadline, default: 0] += 1
@@ -59,12 +61,12 @@ public final class EnsembleClock: Clock {
         }.fire(())
         defer { state.withLock { $0.sleepers[deadline] = $0.sleepers[deadline].flatMap { $0 > 1 ? $0 - 1 : nil } } }
         while !Task.isCancelled {
-            // In this order, so that no jump is missed.
+            // Fetch the signal before reading the time, so that a jump between the two steps is not missed.
             let jump = state.withLock(\.nextJump)
             let rest = now.duration(to: deadline)
             guard rest > .zero else { return }
             await withTaskGroup(of: Void.self) { group in
-                // Both throw only when they are cancelled.
+                // Both waits throw only when they are cancelled.
                 group.addTask { try? await jump.wait() }
                 group.addTask { try? await Task.sleep(for: rest, tolerance: tolerance, clock: .continuous) }
                 await group.next()
@@ -74,11 +76,12 @@ public final class EnsembleClock: Clock {
         throw CancellationError()
     }
 
-    /// Returns when tasks wait on this clock, so that a jump reaches them. Throws if the task is cancelled.
+    /// Waits until enough tasks are sleeping on this clock, so that a following jump affects them. Throws if the task
+    /// is cancelled.
     ///
     /// - Parameters:
-    ///   - duration: waits that end sooner do not count. Recipes have short ones of their own.
-    ///   - tasks: how many must wait.
+    ///   - duration: sleeps that end within this time are ignored, because recipes use short sleeps internally.
+    ///   - tasks: the number of sleeping tasks to wait for.
     public func untilWaiting(
         longerThan duration: Duration = .seconds(1), tasks: Int = 1
     ) async throws(CancellationError) {

@@ -1,19 +1,21 @@
-/// A fault of an ensemble, for tests that must pass in spite of it.
+/// A fault that a test can inject into an ensemble.
 ///
-/// An ensemble survives each of them; a client sees a pause, and calls whose outcome is unknown. ``TestEnsemble/recover()`` ends
-/// them all.
+/// The ensemble survives each fault. Clients see a delay, and calls whose outcome is unknown.
+/// ``TestEnsemble/recover()`` clears all faults.
 public enum EnsembleFault: String, CaseIterable, Hashable, Sendable {
     /// The leader's process dies.
     case leaderKilled
-    /// The leader's process is paused, as in a long pause for memory or a debugger; others replace it after two seconds.
+    /// The leader's process is paused, as by a long memory stall or a debugger. The other servers elect a new leader
+    /// after two seconds.
     case leaderPaused
-    /// The leader's disk stalls, its process does not; others replace it after two seconds.
+    /// The leader's disk stalls while its process keeps running. The other servers elect a new leader after two
+    /// seconds.
     case leaderDiskStopped
-    /// The leader loses its connections to the other servers, not those to its clients.
+    /// The leader is partitioned from the other servers, but stays connected to its clients.
     case leaderCutOff
-    /// A server that does not lead dies. Needs more than one server.
+    /// A server other than the leader dies. This fault needs more than one server.
     case followerKilled
-    /// Every client loses its connection. Sessions live on.
+    /// Every client loses its connection, but keeps its session.
     case connectionsCut
     /// All servers die at once and come back, as after a power failure.
     case everybodyKilled

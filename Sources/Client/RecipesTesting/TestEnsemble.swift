@@ -3,7 +3,7 @@ public import ConclaveCore
 public import ConclaveServer
 import Synchronization
 
-/// Servers inside the test's process, clients for them, and faults on demand.
+/// An in-process ensemble for tests, which creates clients and injects faults on demand.
 ///
 /// ```swift
 /// import Recipes
@@ -23,12 +23,12 @@ import Synchronization
 /// }
 /// ```
 ///
-/// Starting takes a few tenths of a second; tests that only need a server share an ensemble and use paths of their own. What the
-/// faults below do not offer, ``quorum`` does: single servers, partitions, pauses.
+/// Starting an ensemble takes a few tenths of a second, so tests that inject no faults can share one and use separate
+/// paths. Use ``quorum`` for finer control over individual servers, partitions and pauses.
 public final class TestEnsemble: Sendable {
-    /// The servers.
+    /// The underlying servers, which can be controlled individually.
     public let quorum: LocalQuorum
-    /// The clock of the servers and of the clients that are made here; ``advance(by:)`` moves it.
+    /// The clock shared by this ensemble's servers and clients. ``advance(by:)`` moves it forward.
     public let clock: EnsembleClock
 
     private struct Clients {
@@ -39,8 +39,9 @@ public final class TestEnsemble: Sendable {
 
     private let clients = Mutex(Clients())
 
-    /// Starts servers; returns when all of them serve. ``withTestEnsemble(servers:observers:_:)`` also ends them.
-    /// - Throws: as `LocalQuorum.start`.
+    /// Starts the servers and waits until all of them are serving. Use ``withTestEnsemble(servers:observers:_:)`` to
+    /// stop them automatically.
+    /// - Throws: the errors of `LocalQuorum.start`.
     public static func start(servers: Int = 3, observers: Int = 0) async throws(ZooKeeperError) -> TestEnsemble {
         let clock = EnsembleClock()
         let quorum = try await LocalQuorum.start(servers: servers, observers: observers) {
@@ -54,14 +55,14 @@ public final class TestEnsemble: Sendable {
         self.clock = clock
     }
 
-    /// What clients connect to.
+    /// The connect string for this ensemble's servers.
     public var connectString: String { quorum.connectString }
 
-    /// A new session, which ``stop()`` closes.
+    /// Opens a new session, which ``stop()`` closes.
     ///
-    /// - Parameter options: unless given, with a session timeout of five seconds, so that a server that is paused is
-    ///   left soon.
-    /// - Throws: as `ZooKeeperClient.connect`.
+    /// - Parameter options: the client's options. The default has a five-second session timeout, so that the client
+    ///   soon fails over from a paused server.
+    /// - Throws: the errors of `ZooKeeperClient.connect`.
     public func connect(
         options: ZooKeeperClient.Options = .init(sessionTimeout: .seconds(5))
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
@@ -71,9 +72,9 @@ public final class TestEnsemble: Sendable {
         return client
     }
 
-    /// A client that replaces lost sessions, as a service has one; ``stop()`` closes it.
+    /// Returns a client that replaces expired sessions, as a long-running service would use. ``stop()`` closes it.
     ///
-    /// - Throws: `.badArguments` for options that make no sense.
+    /// - Throws: `.badArguments` if the options are invalid.
     public func ensembleClient(
         options: ZooKeeperClient.Options = .init(sessionTimeout: .seconds(5))
     ) throws(ZooKeeperError) -> EnsembleClient {
@@ -85,9 +86,9 @@ public final class TestEnsemble: Sendable {
         return client
     }
 
-    /// Closes the sessions and stops the servers; their data is gone. May be called repeatedly.
+    /// Closes the sessions, stops the servers and discards their data. May be called repeatedly.
     public func stop() async {
-        // Whoever is to close a session in order needs servers.
+        // Clear any faults first, because closing a session gracefully needs working servers.
         try? await recover()
         let clients = clients.withLock { clients in
             defer { clients = Clients() }
@@ -102,13 +103,13 @@ public final class TestEnsemble: Sendable {
 
     // MARK: Time
 
-    /// Lets time pass at once: timeouts of recipes end, delays are over, jobs become due.
+    /// Moves the clock forward immediately, so that recipe timeouts and delays elapse and scheduled jobs become due.
     ///
-    /// Sessions live on, as their pings would have kept them. A session that is cut off (``cutOff(_:)``) was silent all that
-    /// time: its hold window closes, and it expires when its timeout has passed. The servers' own timers, such as those of
-    /// elections, go by real time.
+    /// Sessions stay alive, as if they had kept pinging. A session that is cut off (``cutOff(_:)``) counts as silent
+    /// for the whole duration: it loses its locks, and expires once its timeout has passed. The servers' own timers,
+    /// such as election timeouts, follow real time.
     ///
-    /// Only a wait that has begun is shortened; see ``EnsembleClock/untilWaiting(longerThan:tasks:)``.
+    /// Only waits that have already started are shortened; see ``EnsembleClock/untilWaiting(longerThan:tasks:)``.
     ///
     /// - Throws: `.badArguments` for a negative time or more than a hundred years, `.cancelled`.
     public func advance(by duration: Duration) async throws(ZooKeeperError) {
@@ -117,7 +118,8 @@ public final class TestEnsemble: Sendable {
         }
         let cutOff = clients.withLock(\.cutOff)
         var expired: [SessionID] = []
-        // Holders learn of their loss before anybody else can hold.
+        // Advance the cut-off clients first, so that they notice the loss of their locks before other clients can
+        // acquire them.
         for (client, runtime) in cutOff {
             let (session, timeout) = (client.sessionID, client.sessionTimeout)
             if await runtime.staySilent(for: duration, client.driver) >= timeout { expired.append(session) }
@@ -144,8 +146,8 @@ public final class TestEnsemble: Sendable {
         if await runtime.cutOff(client.driver) { clients.withLock { $0.cutOff.append((client, runtime)) } }
     }
 
-    /// Causes a fault, at the present leader if it concerns a leader. Returns when it has happened; the ensemble has
-    /// yet to deal with it.
+    /// Injects a fault. Leader faults affect the current leader. This returns as soon as the fault is in place, without
+    /// waiting for the ensemble to react.
     /// - Throws: `.cancelled`; `.badArguments` for ``EnsembleFault/followerKilled`` with a single server.
     public func inflict(_ fault: EnsembleFault) async throws(ZooKeeperError) {
         switch fault {
@@ -166,8 +168,9 @@ public final class TestEnsemble: Sendable {
         }
     }
 
-    /// Ends every fault: partitions heal, servers and disks that are paused go on, who is down starts again. Returns when all servers serve.
-    /// - Throws: `.cancelled`, and as `LocalQuorum.restart`.
+    /// Clears all faults: it heals partitions, resumes paused servers and disks, and restarts stopped servers. Returns
+    /// when all servers are serving.
+    /// - Throws: `.cancelled`, and the errors of `LocalQuorum.restart`.
     public func recover() async throws(ZooKeeperError) {
         clients.withLock { clients in
             for (_, runtime) in clients.cutOff { runtime.heal() }
@@ -182,21 +185,22 @@ public final class TestEnsemble: Sendable {
         try await quorum.untilServing()
     }
 
-    /// Ends a client's session behind its back, as if its timeout had passed: what it holds is lost.
+    /// Expires a client's session on the servers, as if it had timed out. The client loses its locks and ephemeral
+    /// nodes.
     ///
-    /// The client notices with its next request or ping.
-    /// - Throws: `.sessionExpired` if it is over already, `.cancelled`.
+    /// The client notices on its next request or ping.
+    /// - Throws: `.sessionExpired` if the session has already ended, or `.cancelled`.
     public func expire(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
         try await quorum.expire(client.sessionID)
     }
 }
 
-/// Starts an ensemble, runs a body and ends the ensemble, whatever happens.
+/// Starts an ensemble, runs `body`, and stops the ensemble afterwards, even if `body` throws or is cancelled.
 ///
 /// - Parameters:
-///   - servers: how many servers vote.
-///   - observers: how many follow without a vote.
-///   - body: is given the ensemble.
+///   - servers: the number of voting servers.
+///   - observers: the number of non-voting servers.
+///   - body: the test, which receives the running ensemble.
 public func withTestEnsemble<R>(
     servers: Int = 3, observers: Int = 0, _ body: (TestEnsemble) async throws -> R
 ) async throws -> R {

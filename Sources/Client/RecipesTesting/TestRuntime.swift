@@ -3,16 +3,16 @@ import ConclaveCore
 import ConclaveSession
 import Synchronization
 
-/// The system's runtime of one session, with the clock of a test and a network that can be cut.
+/// Wraps one session's system runtime with a test clock and a network that can be disconnected.
 ///
-/// Recipes see every jump of the clock. The session sees only those during which it was cut off.
+/// Recipes see every jump of the clock. The session's own timers see only the jumps that happen while it is cut off.
 final class TestRuntime: ClientRuntime {
     private struct State {
-        /// The jumps that the session has seen.
+        /// The total duration of the clock jumps that happened while the session was cut off.
         var skipped = Duration.zero
-        /// By the session's clock.
+        /// The value of `sessionNow` when the session was cut off, or `nil` if it is not cut off.
         var cutSince: Instant?
-        /// The connection, or the attempt to get it.
+        /// The number of the current connection or connection attempt.
         var link: UInt32?
     }
 
@@ -29,8 +29,8 @@ final class TestRuntime: ClientRuntime {
 
     // MARK: From the test
 
-    /// Ends the connection and lets no other come to be.
-    /// - Returns: `false` if it was cut off already.
+    /// Closes the connection, and makes all new connections fail until ``heal()`` is called.
+    /// - Returns: `false` if the session was already cut off.
     func cutOff(_ driver: SessionDriver) async -> Bool {
         await onLoop { [self] in
             guard !isCutOff else { return false }
@@ -45,8 +45,8 @@ final class TestRuntime: ClientRuntime {
 
     func heal() { state.withLock { $0.cutSince = nil } }
 
-    /// Lets time pass for the session.
-    /// - Returns: how long it has been cut off now.
+    /// Advances the clock of a session that is cut off, and runs its timers.
+    /// - Returns: the total time for which the session has been cut off.
     func staySilent(for duration: Duration, _ driver: SessionDriver) async -> Duration {
         await onLoop { [self] in
             guard let since = state.withLock(\.cutSince) else { return .zero }
@@ -95,7 +95,7 @@ final class TestRuntime: ClientRuntime {
         if !isCutOff { system.check(id, host, for: driver) }
     }
 
-    // MARK: As the system's
+    // MARK: Forwarded to the system runtime
 
     var executor: (any TaskExecutor)? { system.executor }
     func random() -> UInt64 { system.random() }

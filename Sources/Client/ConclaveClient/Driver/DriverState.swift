@@ -2,57 +2,59 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 
-/// What a session's tasks and its loop share; see ``SessionDriver``.
+/// The state that calling tasks and the event loop share. ``SessionDriver`` protects it with one lock.
 struct DriverState {
     var machine: SessionMachine
     var waiters = WaiterTable()
-    /// Where the outcomes of pipelines' requests go.
+    /// The promise to fulfil for each pending request of a ``Pipeline``.
     var pipelined: [RequestID: OneShot<RequestOutcome>] = [:]
     var watches: [WatcherID: WatchTarget] = [:]
 
-    /// Fired when the hold window closes; then those who come later wait for the next time.
+    /// Fires when the hold window closes, meaning that the session may have expired. It is then replaced, so that later
+    /// callers wait for the window to close again.
     var holdEnd = OneShot<HoldEnd>()
-    /// Called at the same time, for those who keep no task waiting.
+    /// Callbacks that run when `holdEnd` fires, for callers that do not want to keep a task waiting.
     var holdObservers: [UInt64: @Sendable (HoldEnd) -> Void] = [:]
-    /// Whether the servers are known to be away.
+    /// Whether the servers are known to be unreachable.
     private(set) var isInOutage = false
-    /// Fired when they come to be so, and replaced when one answers.
+    /// Fires when an outage begins, and is replaced when the outage ends.
     private(set) var outage = OneShot<Void>()
-    /// When the session ended, if that was because no server answered.
+    /// The time at which the session ended, if it ended because no server was reachable.
     private(set) var endedInOutage: Instant?
     var observers: [UInt64: AsyncStream<SessionState>.Continuation] = [:]
     var nextObserver: UInt64 = 0
-    /// In the order in which they came, so that a simulated program always goes the same way.
+    /// The state observers in registration order, which keeps simulations deterministic.
     var observersInOrder: [AsyncStream<SessionState>.Continuation] {
         observers.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    /// The present connection, if it is open.
+    /// The current connection, or `nil` if none is open.
     private var connection: (any ClientConnection)?
     private var link: UInt32 = 0
-    /// Somebody is sending.
+    /// Whether a task or the event loop is currently writing to the connection.
     private var isSending = false
-    /// The connection took no more; the loop waits until it does.
+    /// Whether the socket's send buffer is full. The event loop resumes sending when the socket becomes writable.
     private var isBlocked = false
-    /// What it did not take.
+    /// A partly written buffer, and the offset of its first unsent byte.
     private var unsent: (bytes: [UInt8], offset: Int)?
     private var spare: [UInt8] = []
 
-    /// An output buffer that has grown beyond this is given back.
+    /// An output buffer with a larger capacity than this is freed instead of being reused.
     private static let retainedBytes = 1 << 18
 
     init(_ machine: SessionMachine) { self.machine = machine }
 
     // MARK: Outages
 
-    /// - Returns: what is to be fired, outside of the lock; `nil` if the outage had begun before.
+    /// Marks the start of an outage. Returns the signal that the caller must fire after releasing the lock, or `nil` if
+    /// an outage was already in progress.
     mutating func beginOutage() -> OneShot<Void>? { exchange(&isInOutage, with: true) ? nil : outage }
 
     mutating func endOutage() {
         if exchange(&isInOutage, with: false) { outage = OneShot() }
     }
 
-    /// Lets the machine do what is due. If that ends the session, no server has said so.
+    /// Runs the machine's timers, and records the time if they end the session because no server was reachable.
     mutating func tick(now: Instant) {
         guard machine.end == nil else { return }
         machine.tick(now: now)
@@ -77,8 +79,8 @@ struct DriverState {
 
     mutating func unblocked() { isBlocked = false }
 
-    /// Takes the right to send and what there is to be sent; `nil` if there is nothing, or somebody else has the right
-    /// and will take it along.
+    /// Makes the caller the only writer, and returns the bytes to write. Returns `nil` if nothing can be written now,
+    /// or if another writer is active and will pick up the bytes.
     mutating func beginSending() -> SendJob? {
         guard !isSending, !isBlocked, let connection else { return nil }
         if let rest = unsent {
@@ -94,11 +96,11 @@ struct DriverState {
         return SendJob(connection: connection, bytes: bytes, offset: 0)
     }
 
-    /// What came of a job.
+    /// The writer's next step after one write to the socket.
     enum Sent {
         case done
         case more(SendJob)
-        /// The loop must say when the socket takes bytes again.
+        /// The socket is full, so the event loop must wait for it to become writable.
         case blocked
     }
 
@@ -112,7 +114,7 @@ struct DriverState {
             unsent = (job.bytes, job.offset)
             isBlocked = true
             return .blocked
-        // A failure is also seen by the loop, which knows what to do.
+        // A write error needs no handling here, because the event loop also notices the broken connection.
         case .bytes, .wouldBlock, .failed:
             if spare.capacity == 0, job.bytes.capacity <= Self.retainedBytes {
                 spare = job.bytes
@@ -132,7 +134,7 @@ struct SendJob {
     var offset: Int
 }
 
-/// Where the events of a watch go.
+/// The destination of a watch's events.
 enum WatchTarget {
     case once(WatchCell)
     case persistent(EventQueue)

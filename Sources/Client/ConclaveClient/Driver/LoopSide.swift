@@ -2,17 +2,18 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 
-/// What only the loop touches of a driver; kept for its storage.
+/// The work that a ``SessionDriver`` collects under its lock and performs after releasing the lock. Only the event loop
+/// uses these arrays, and it reuses them to avoid allocations.
 final class LoopSide {
-    /// Taken from the machine, to be performed.
+    /// The session machine's actions that have yet to be performed.
     var actions: [SessionAction] = []
-    /// Who is to be resumed with what.
+    /// The waiting tasks to resume, each with the outcome of its request.
     var resumptions: [(waiter: WaiterTable.Waiter, outcome: RequestOutcome)] = []
-    /// The same for the requests of pipelines.
+    /// The promises of pipelined requests to fulfil, each with its outcome.
     var outcomes: [(cell: OneShot<RequestOutcome>, outcome: RequestOutcome)] = []
-    /// Who is to be told of which state.
+    /// The state changes to deliver, each with its observer.
     var states: [(observer: AsyncStream<SessionState>.Continuation, state: SessionState)] = []
-    /// An outage that has begun, for those who wait for it.
+    /// The signal to fire if an outage has just begun.
     var outage: OneShot<Void>?
     var events: [(target: WatchTarget, watcher: WatcherID, event: WatchEvent)] = []
     var endings: [(target: WatchTarget, code: ZooKeeperError.Code)] = []

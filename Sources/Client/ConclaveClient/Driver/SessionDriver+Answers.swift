@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveWire
 
-/// Requests and answers that single calls and those of a ``Pipeline`` have in common.
+/// Builds requests and decodes replies, for both single calls and calls in a ``Pipeline``.
 extension SessionDriver {
     func request(_ operation: WriteOperation) throws(ZooKeeperError) -> ClientRequest {
         switch operation {
@@ -74,7 +74,7 @@ extension SessionDriver {
         return translated
     }
 
-    /// What the first operation that failed has thrown.
+    /// Returns the error of the first failed operation in a transaction's reply, or `nil` if no operation failed.
     static func failure(_ reply: ReplyBody, of operations: [WriteOperation]) -> ZooKeeperError? {
         guard case .multi(let results) = reply, let (index, code) = MultiResult.firstFailure(in: results) else {
             return nil

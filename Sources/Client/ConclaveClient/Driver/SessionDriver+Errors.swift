@@ -4,7 +4,7 @@ import ConclaveWire
 import Synchronization
 
 extension SessionDriver {
-    /// The body of a request's answer, or the error that tells what was attempted and what became of it.
+    /// Sends a request and returns the body of its reply. Errors name the `attempted` operation and the path.
     func reply(
         to request: ClientRequest, _ attempted: String, _ path: String?, _ consistency: ReadConsistency = .sequential
     ) async throws(ZooKeeperError) -> ReplyBody {
@@ -17,7 +17,7 @@ extension SessionDriver {
         throw error(outcome, attempted, path)
     }
 
-    /// The stat of an exists; `nil` for a missing node.
+    /// Returns the `Stat` from the outcome of an exists request, or `nil` if the node does not exist.
     func existence(_ outcome: RequestOutcome, _ path: String) throws(ZooKeeperError) -> Stat? {
         switch outcome {
         case .reply(.stat(let stat)): return stat
@@ -41,7 +41,7 @@ extension SessionDriver {
         }
     }
 
-    /// What the instruments are told of a call; `nil` if it has done what it was to do.
+    /// Returns the error to report to the client's instruments for a call, or `nil` if the call counts as successful.
     func error(
         _ outcome: RequestOutcome, _ attempted: String, _ path: String?, _ failure: (ReplyBody) -> ZooKeeperError?
     ) -> ZooKeeperError? {
@@ -52,7 +52,7 @@ extension SessionDriver {
         }
     }
 
-    /// Whether a refusal tells what the call wanted to know.
+    /// Returns whether an error code is a normal result for this operation, such as `noNode` for `exists`.
     private static func isAnswer(_ code: ZooKeeperError.Code, to attempted: String) -> Bool {
         switch attempted {
         case "exists": code == .noNode
@@ -66,7 +66,7 @@ extension SessionDriver {
         ZooKeeperError(.protocolViolation, path: path, message: "\(attempted): unexpected reply type")
     }
 
-    /// Why the session is over.
+    /// Returns an error that explains why the session has ended.
     func overError(attempted: String, path: String?) -> ZooKeeperError {
         guard let end = state.withLock({ $0.machine.end }) else {
             return ZooKeeperError(.closed, path: path, message: attempted + ": the session is over")
@@ -74,9 +74,10 @@ extension SessionDriver {
         return ZooKeeperError(end.code, path: path, message: attempted + ": " + end.reason)
     }
 
-    /// The server's path for a user's.
+    /// Validates a user's path and adds the chroot prefix.
     ///
-    /// - Parameter sequential: the server appends a number, so that the path may end with a slash.
+    /// - Parameter sequential: whether the server will append a sequence number, in which case the path may end with a
+    ///   slash.
     func fullPath(
         _ path: String, for attempted: String, sequential: Bool = false
     ) throws(ZooKeeperError) -> NodePath {

@@ -3,7 +3,8 @@ import ConclaveSession
 import ConclaveSystem
 import Synchronization
 
-/// The loop's part: what happens is told to the machine, and what it wants is done.
+/// The part of the driver that runs on the event loop. It feeds events to the session machine and performs the
+/// resulting actions.
 extension SessionDriver {
     func start() {
         runtime.submit { self.handle { $0.start(now: self.runtime.turn) } }
@@ -20,7 +21,7 @@ extension SessionDriver {
         perform()
     }
 
-    /// A connection has ended, or did not come to be.
+    /// Handles a connection that was lost or could not be opened.
     package func lost(_ link: UInt32, _ reason: String) {
         state.withLock { $0.closed(link) }
         handle { $0.connectionLost(link, reason: reason, now: self.runtime.turn) }
@@ -31,7 +32,7 @@ extension SessionDriver {
         flush()
     }
 
-    /// The loop's thread is ending: there is nobody to carry the session on.
+    /// Abandons the session because the event loop's thread is exiting.
     package func loopEnded() {
         handle { $0.abandon(reason: "the client's event loop has ended") }
     }
@@ -46,9 +47,11 @@ extension SessionDriver {
         perform()
     }
 
-    /// Under the lock: takes the machine's actions and, for those that concern tasks, whom they concern.
+    /// Takes the machine's actions and looks up the waiters, watches and observers that they affect. Runs under the
+    /// driver's lock.
     ///
-    /// It wakes no task that can be cancelled. Waking takes a lock of the task, under which that task's cancellation handlers take this one.
+    /// This must not resume a cancellable task, or it could deadlock. Resuming takes the task's lock, and the task's
+    /// cancellation handlers take the driver's lock while holding the task's lock.
     private func collect(_ state: inout DriverState) {
         link.store(state.machine.currentLink, ordering: .releasing)
         state.machine.takeActions(into: &side.actions)
@@ -83,18 +86,19 @@ extension SessionDriver {
         for event in state.machine.takeEvents(now: runtime.turn) { dispatcher.tell(event) }
     }
 
-    /// Outside of the lock: resumes, tells and does, in order; then sends what the machine wrote and sets the timer.
+    /// Delivers the collected results and performs the actions in order, then sends the output and resets the timer.
+    /// Runs outside the lock.
     private func perform() {
         side.outage.take()?.fire(())
         for (observer, state) in side.states { observer.yield(state) }
         side.states.removeAll(keepingCapacity: true)
-        // First: whoever has an answer can rely on the events of every change that it shows.
+        // Deliver watch events before replies, so that a caller never sees a change before the event for that change.
         tellWatches()
         for (waiter, outcome) in side.resumptions { waiter.resume(returning: outcome) }
         side.resumptions.removeAll(keepingCapacity: true)
         for (cell, outcome) in side.outcomes { cell.fire(outcome) }
         side.outcomes.removeAll(keepingCapacity: true)
-        // Nothing called from here comes back before it returns.
+        // No action re-enters the driver synchronously, so `side.actions` cannot change during this loop.
         for action in side.actions { perform(action) }
         side.actions.removeAll(keepingCapacity: true)
         flush()
@@ -150,7 +154,7 @@ extension SessionDriver {
 
     package func isResolving(_ attempt: UInt32) -> Bool { state.withLock { $0.machine.isResolving(attempt) } }
 
-    /// So many addresses were found.
+    /// Handles a name lookup that found the given number of addresses.
     package func resolved(_ attempt: UInt32, addresses: Int) {
         handle { $0.resolved(attempt, addresses: addresses, now: self.runtime.turn) }
     }
@@ -182,7 +186,7 @@ extension SessionDriver {
         perform()
     }
 
-    // MARK: The end
+    // MARK: The end of the session
 
     private func sessionOver() {
         runtime.stop()

@@ -9,7 +9,8 @@ extension SessionDriver {
         case failed(ZooKeeperError)
     }
 
-    /// Makes a persistent node, or finds that it exists. The path is the server's.
+    /// Creates a persistent node unless it already exists. `path` includes the chroot prefix, and `asked` is the user's
+    /// path for error messages.
     func makeOrFind(_ path: NodePath, _ acl: [ACL], asked: String) async -> Making {
         if path == .root { return .there }
         let request = CreateRequest(path: path, data: [], acl: self.acl(acl), mode: .persistent, wantsStat: false)
@@ -23,7 +24,7 @@ extension SessionDriver {
             _ = try body(outcome, "ensurePath", asked)
             return .there
         } catch {
-            // Who may not make a node may still find it there.
+            // The client lacks permission to create the node, but the node may already exist.
             guard error.code == .noAuth else { return .failed(error) }
             let found = await self.outcome(of: .exists(path: path, watch: false), "ensurePath", asked)
             if case .reply = found { return .there }

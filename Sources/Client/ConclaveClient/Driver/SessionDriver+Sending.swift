@@ -3,8 +3,8 @@ import ConclaveSystem
 import Synchronization
 
 extension SessionDriver {
-    /// So many times one sender sends what others have added meanwhile; then the loop goes on, so that nobody is kept
-    /// for long.
+    /// The maximum number of consecutive writes by one sender, which also writes the requests that other tasks add
+    /// meanwhile. The event loop then takes over, so that no calling task is delayed for long.
     private static let roundsPerSender = 16
 
     var ticket: SessionTicket {
@@ -12,11 +12,11 @@ extension SessionDriver {
         return SessionTicket(session: identity.session, password: identity.password)
     }
 
-    /// Sends until there is nothing left. Any thread.
+    /// Writes output until none is left or the event loop must take over. May be called on any thread.
     func send(_ first: consuming SendJob) {
         var job = first
         for _ in 0..<Self.roundsPerSender {
-            // Before the first request of a session leaves, so before it can own a node.
+            // Record the session before its first request is sent, so that it is on file before it can own a node.
             sessionFile?.record(ticket)
             let result = job.connection.send(job.bytes, from: job.offset)
             switch state.withLock({ $0.finished(job, result) }) {
@@ -29,7 +29,7 @@ extension SessionDriver {
         runtime.submit { self.send(rest) }
     }
 
-    /// Sends what there is, if nobody else does.
+    /// Sends the pending output, unless another thread is already sending.
     func flush() {
         if let job = state.withLock({ $0.beginSending() }) { send(job) }
     }

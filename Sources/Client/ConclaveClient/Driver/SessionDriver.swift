@@ -5,41 +5,43 @@ import ConclaveTLS
 import ConclaveWire
 import Synchronization
 
-/// The hands of a ``SessionMachine``: calling tasks on one side, the loop with the connection on the other.
+/// Performs the I/O for a ``SessionMachine``, and connects calling tasks with the event loop that owns the connection.
 ///
-/// Everything both sides touch is under one lock: the machine, who waits, what is to be sent. A calling task takes the
-/// lock, lets the machine number and encode its request, and sends it by itself if nobody else is sending; otherwise
-/// the one who is takes it along. Answers are read on the loop; continuations are resumed outside of the lock. All
-/// actions of the machine are performed on the loop, in order.
+/// One lock protects all shared state: the machine, the waiting callers and the output. A calling task takes the lock
+/// and has the machine number and encode its request. The task then writes to the socket itself, unless another writer
+/// is active and picks up the request. The event loop reads replies and performs the machine's actions in order.
+/// Continuations are resumed outside the lock.
 package final class SessionDriver: Sendable {
     package let runtime: any ClientRuntime
     let chroot: Chroot
-    /// `nil` for connections without TLS.
+    /// The TLS configuration, or `nil` for plaintext connections.
     let tls: TLSSource?
     let kerberos: KerberosLogin?
     let sessionFile: SessionFile?
     let state: Mutex<DriverState>
-    /// The machine's number of its connection, to be read without the lock. It is written under it.
+    /// A copy of the machine's current connection number. It is written under the lock and can be read without the
+    /// lock.
     let link = Atomic<UInt32>(0)
-    /// Whether the loop has been asked to send what there is.
+    /// Whether a flush of the output is already scheduled on the event loop.
     let isFlushDue = Atomic(false)
     /// Fired when the session is over.
     let isOver = OneShot<Void>()
-    // SAFETY: Only `collect` and `perform` use it. They run in the runtime's callbacks and submitted work, all on its one loop.
+    // SAFETY: Only `collect` and `perform` use this property, and both always run on the runtime's single event loop.
     nonisolated(unsafe) let side: LoopSide
-    /// Whether a request may be due before anything else is, so that the timer must look at it.
+    /// Whether requests have a timeout. If so, each new request may bring the next deadline forward and must reset the
+    /// timer.
     let hasRequestTimeout: Bool
-    /// For how long questions are asked again after lost connections.
+    /// How long idempotent requests are retried after a lost connection.
     let connectTimeout: Duration
-    /// What the unread events of one watch may take.
+    /// The memory limit for the unread events of one persistent watch.
     private let unreadEventBytes: Int
-    /// What the options say of nodes that are made without an access control list.
+    /// The configured ACL for nodes that are created without an explicit ACL.
     private let defaultACL: [ACL]?
-    /// Whether the servers know who this is.
+    /// Whether the session authenticates with a credential or a client certificate.
     private let hasIdentity: Atomic<Bool>
-    /// The program's own code that hears of calls; `nil` for none.
+    /// The user's hooks for logging, metrics and tracing, if any.
     let instruments: (any ClientInstruments)?
-    /// Tells the instruments what happens to the session.
+    /// Delivers session events to the instruments.
     let dispatcher: EventDispatcher<ClientEvent>?
 
     init(
@@ -66,7 +68,7 @@ package final class SessionDriver: Sendable {
         side = LoopSide()
     }
 
-    // MARK: What users ask
+    // MARK: Session properties
 
     var identity: SessionIdentity { state.withLock { $0.machine.identity } }
     var timeoutMilliseconds: Int32 { state.withLock { $0.machine.timeoutMilliseconds } }
@@ -75,16 +77,17 @@ package final class SessionDriver: Sendable {
     package var validUntil: Instant { state.withLock { $0.machine.validUntil } }
     var sessionState: SessionState { state.withLock { SessionState($0.machine.status) } }
 
-    /// Watchers and waiting calls; for tests.
+    /// The numbers of watches, waiting calls, and watchers registered in the machine. Tests use them to detect leaks.
     package var load: (watchers: Int, waiters: Int, registered: Int) {
         state.withLock { ($0.watches.count, $0.waiters.count + $0.pipelined.count, $0.machine.watcherCount) }
     }
 
     // MARK: Requests
 
-    /// Submits a request, sends it and waits for what becomes of it.
+    /// Sends a request and waits for its outcome.
     ///
-    /// - Parameter failure: what is wrong with an answer that is no error by itself.
+    /// - Parameter failure: extracts an error from the body of a successful reply, such as a failed transaction, for
+    ///   reporting to the instruments.
     func outcome(
         of request: ClientRequest, _ attempted: String, _ path: String?, _ consistency: ReadConsistency = .sequential,
         failure: (ReplyBody) -> ZooKeeperError? = { _ in nil }
@@ -102,7 +105,7 @@ package final class SessionDriver: Sendable {
         return outcome
     }
 
-    /// The access control list of a node that is made with this one.
+    /// Returns the ACL for a new node: `given`, or the client's default if `given` is empty.
     func acl(_ given: [ACL]) -> [ACL] {
         guard given.isEmpty else { return given }
         return defaultACL ?? (hasIdentity.load(ordering: .relaxed) ? .creatorOnly : .open)
@@ -114,7 +117,8 @@ package final class SessionDriver: Sendable {
         }
     }
 
-    /// Submits a request that arms a one-shot watch. Without success the watch is empty and is dropped with its value.
+    /// Sends a request that sets a one-shot watch. If the request fails, the returned watch never fires, and releasing
+    /// it unregisters it.
     func outcome(
         of request: ClientRequest, _ attempted: String, _ path: String, arming kind: WatcherKind, at full: NodePath,
         _ consistency: ReadConsistency
@@ -127,7 +131,7 @@ package final class SessionDriver: Sendable {
         return (outcome, watch)
     }
 
-    /// Submits a request that arms a persistent watch.
+    /// Sends a request that sets a persistent watch.
     func outcome(
         of request: ClientRequest, _ path: String, persistentAt full: NodePath, recursive: Bool
     ) async -> (RequestOutcome, PersistentWatch) {
@@ -141,7 +145,8 @@ package final class SessionDriver: Sendable {
         return (outcome, watch)
     }
 
-    /// See `SessionMachine.submitOptionalWatch`.
+    /// Sets a recursive watch unless it could disturb another watch on the path; see
+    /// `SessionMachine.submitOptionalWatch`.
     func addOptionalWatch(_ path: String, at full: NodePath) async -> (RequestOutcome, PersistentWatch) {
         let events = EventQueue(limitBytes: unreadEventBytes)
         let id = addWatcher(.persistent(events))
@@ -151,7 +156,8 @@ package final class SessionDriver: Sendable {
         return (outcome, PersistentWatch(path: path, driver: self, id: id, events: events))
     }
 
-    /// See `SessionMachine.submitSharedExistenceWatch`.
+    /// Sets a one-shot existence watch without replacing a persistent watch on the path; see
+    /// `SessionMachine.submitSharedExistenceWatch`.
     func addSharedExistenceWatch(_ path: String, at full: NodePath) async -> (RequestOutcome, Watch) {
         let (watch, id) = makeWatch(at: path)
         let outcome = await outcome("exists", path) { (state, now) throws(RequestFailure) in
@@ -160,7 +166,7 @@ package final class SessionDriver: Sendable {
         return (outcome, watch)
     }
 
-    /// A one-shot watch that a request is going to arm.
+    /// Creates the client-side handle of a one-shot watch, which a later request sets on the server.
     func makeWatch(at path: String) -> (Watch, WatcherID) {
         let cell = WatchCell()
         let id = addWatcher(.once(cell))
@@ -175,7 +181,7 @@ package final class SessionDriver: Sendable {
         }
     }
 
-    /// A watch has no reader any more.
+    /// Unregisters a watch whose events are no longer wanted.
     func drop(_ id: WatcherID) {
         let job = state.withLock { state -> SendJob? in
             state.watches[id] = nil
@@ -194,7 +200,8 @@ package final class SessionDriver: Sendable {
         return await outcome(telling: instruments, attempted, path, failure: failure, submit: submit)
     }
 
-    /// Apart, so that whoever has no instruments pays for nothing but the question.
+    /// Runs a call and reports its start and end to the instruments. This is kept out of line, so that clients without
+    /// instruments pay only for a nil check.
     @inline(never)
     private func outcome(
         telling instruments: any ClientInstruments, _ attempted: String, _ path: String?,
@@ -252,7 +259,7 @@ package final class SessionDriver: Sendable {
         }
     }
 
-    /// The calling task was cancelled: it waits no longer. What has been sent may still take effect.
+    /// Resumes a cancelled task with a cancellation error. A request that was already sent may still take effect.
     private func cancel(_ id: RequestID) {
         let (waiter, outcome) = state.withLock { state -> (WaiterTable.Waiter?, RequestOutcome?) in
             guard let wasSent = state.machine.cancel(id) else { return (nil, nil) }

@@ -1,18 +1,18 @@
 import ConclaveSession
 
-/// Who waits for which request.
+/// Maps pending requests to the tasks that wait for them.
 ///
-/// Requests are numbered in order and mostly answered in order, so that a ring addressed by the low bits of the number
-/// does for nearly all of them; whom a slow one is in the way of goes into a dictionary.
+/// Requests are numbered in order and mostly complete in order, so nearly all fit in a ring indexed by the low bits of
+/// the request id. If a slow request still occupies the slot, the new request goes into an overflow dictionary.
 struct WaiterTable {
     typealias Waiter = UnsafeContinuation<RequestOutcome, Never>
 
     private enum Slot {
         case free
-        /// Submitted; the caller is not waiting yet.
+        /// The request has been submitted, but its caller has not suspended yet.
         case coming(RequestID)
         case waiting(RequestID, Waiter)
-        /// The answer was faster than the caller.
+        /// The outcome arrived before the caller suspended.
         case answered(RequestID, RequestOutcome)
     }
 
@@ -23,7 +23,7 @@ struct WaiterTable {
 
     private func position(_ id: RequestID) -> Int { Int(truncatingIfNeeded: id.rawValue) & (ring.count - 1) }
 
-    /// A request was submitted by somebody who is going to wait.
+    /// Reserves a slot for a submitted request whose caller is about to wait.
     mutating func expect(_ id: RequestID) {
         if case .free = ring[position(id)] {
             ring[position(id)] = .coming(id)
@@ -33,8 +33,8 @@ struct WaiterTable {
         }
     }
 
-    /// The caller waits now.
-    /// - Returns: the answer, if it is there already; the waiter is not kept then.
+    /// Stores the caller's continuation until the request completes.
+    /// - Returns: the outcome if it has already arrived, in which case the continuation is not stored.
     mutating func park(_ id: RequestID, _ waiter: Waiter) -> RequestOutcome? {
         let position = position(id)
         switch ring[position] {
@@ -56,8 +56,8 @@ struct WaiterTable {
         }
     }
 
-    /// The answer is here.
-    /// - Returns: who is to be resumed with it; `nil` if nobody waits yet or any more.
+    /// Records the outcome of a request.
+    /// - Returns: the continuation to resume, or `nil` if the caller is not waiting yet or has stopped waiting.
     mutating func complete(_ id: RequestID, _ outcome: RequestOutcome) -> Waiter? {
         let position = position(id)
         switch ring[position] {
@@ -79,7 +79,7 @@ struct WaiterTable {
         return nil
     }
 
-    /// How many callers there are.
+    /// The number of requests in the table.
     var count: Int { ring.count { if case .free = $0 { false } else { true } } + overflow.count }
 
     private mutating func grow() {

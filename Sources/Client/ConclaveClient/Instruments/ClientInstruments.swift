@@ -1,6 +1,6 @@
 public import ConclaveCore
 
-/// What a client tells of itself, for logs, metrics and traces: your own type, set as
+/// Hooks through which a client reports its activity for logs, metrics and traces. Implement this protocol and set
 /// ``ZooKeeperClient/Options/instruments``.
 ///
 /// ```swift
@@ -13,34 +13,34 @@ public import ConclaveCore
 /// }
 /// ```
 ///
-/// Implement what you need; everything has a default that does nothing. Several clients may share one value: it hears them
-/// all at the same time.
+/// Every method has a default implementation that records nothing, so implement only those that you need. Several
+/// clients may share one value, and then call it concurrently.
 public protocol ClientInstruments: Sendable {
-    /// Something has happened to the session or its connection.
+    /// Receives an event about the session or its connection.
     ///
-    /// Called in order, one event at a time, in a task of its own: a slow log delays neither calls nor the session. A
-    /// client that is 1,000 events ahead drops the oldest ones. ``ZooKeeperClient/close()`` returns when the last event has been
-    /// heard.
+    /// Events are delivered in order, one at a time, on a separate task, so a slow log delays neither calls nor the
+    /// session. If 1,000 events are waiting, the oldest are dropped. ``ZooKeeperClient/close()`` returns only after the
+    /// last event has been delivered.
     func happened(_ event: ClientEvent)
 
-    /// A call begins: one request to a server. Runs in the caller's task, so that task-local values, such as the present
-    /// span, are the caller's. The call waits for it.
+    /// Called before each request to a server. It runs synchronously in the caller's task, so it sees the caller's
+    /// task-local values, such as the current span.
     ///
-    /// Recipes and calls that need several requests begin one call for each. What is refused because of its arguments does
-    /// not begin.
+    /// Recipes and methods that need several requests report each request separately. A call that is rejected for
+    /// invalid arguments is not reported.
     ///
-    /// - Returns: what to do when the call has ended, also in the caller's task; it gets the error, if there is one. `nil`
-    ///   for nothing.
+    /// - Returns: an optional closure that runs in the caller's task when the call ends, and receives the call's error,
+    ///   if any.
     func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)?
 
-    /// Something has happened to what a recipe holds or waits for. Runs in the task that has brought it about, which waits
-    /// for it.
+    /// Receives an event from a recipe, such as a lock being granted. It runs synchronously in the task that caused the
+    /// event.
     func happened(_ event: RecipeEvent)
 
-    /// Runs a step of a recipe: call `body` once, in a span of your own if you trace. Calls and steps inside of it are then
-    /// children of that span.
+    /// Wraps one step of a recipe. Call `body` exactly once. If you call it inside a tracing span, the step's calls and
+    /// nested steps become children of that span.
     ///
-    /// - Parameter body: returns the error with which the step ended, if there is one.
+    /// - Parameter body: runs the step and returns its error, if any.
     func within(_ step: RecipeStep, _ body: @Sendable () async -> (any Error)?) async
 }
 

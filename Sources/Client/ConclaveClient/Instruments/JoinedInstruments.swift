@@ -1,26 +1,27 @@
 public import ConclaveCore
 import Synchronization
 
-/// Several instruments as one, for ``ZooKeeperClient/Options/instruments``: a log, metrics and traces.
+/// Combines several instruments, such as a log, metrics and traces, into one value for
+/// ``ZooKeeperClient/Options/instruments``.
 ///
 /// ```swift
 /// let options = ZooKeeperClient.Options(instruments: JoinedInstruments(Log(), Metrics(), Traces()))
 /// ```
 ///
-/// The first one is the outermost: it hears of everything first, its span is the parent of the others', and it hears last
-/// that a call or a step has ended.
+/// The first instrument is the outermost. It receives events first, its span is the parent of the other spans, and it
+/// is the last to learn that a call or step has ended.
 public struct JoinedInstruments: ClientInstruments {
     private let parts: [any ClientInstruments]
 
-    /// Joins instruments; without any, nobody hears.
+    /// Combines the given instruments. With an empty list, all events are discarded.
     public init(_ parts: any ClientInstruments...) { self.parts = parts }
 
-    /// Tells each of them, in order.
+    /// Forwards the event to each instrument in order.
     public func happened(_ event: ClientEvent) {
         for part in parts { part.happened(event) }
     }
 
-    /// Tells each of them, in order, and of the end in reverse order.
+    /// Reports the start of the call to each instrument in order, and its end in reverse order.
     public func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)? {
         let ends = parts.compactMap { $0.began(call) }
         guard !ends.isEmpty else { return nil }
@@ -29,12 +30,12 @@ public struct JoinedInstruments: ClientInstruments {
         }
     }
 
-    /// Tells each of them, in order.
+    /// Forwards the event to each instrument in order.
     public func happened(_ event: RecipeEvent) {
         for part in parts { part.happened(event) }
     }
 
-    /// Runs the step within the last of them, that within the one before it, and so on.
+    /// Runs the step nested inside all instruments, with the first instrument outermost.
     public func within(_ step: RecipeStep, _ body: @Sendable () async -> (any Error)?) async {
         await Self.run(step, within: parts[...], body)
     }
@@ -48,7 +49,7 @@ public struct JoinedInstruments: ClientInstruments {
             return
         }
         await first.within(step) {
-            // Those further in do not say how the step ended, so it is noted on its way out.
+            // `within` returns nothing, so capture the step's error here in order to pass it to the outer instrument.
             let failure = Mutex<(any Error)?>(nil)
             await run(step, within: parts.dropFirst()) {
                 let error = await body()

@@ -1,46 +1,46 @@
 public import ConclaveCore
 
-/// Something that has happened to what a recipe holds or waits for: a lock, a term of leadership, a lease.
+/// An event from a recipe, such as acquiring or losing a lock, a leadership term or a lease.
 public struct RecipeEvent: Hashable, Sendable {
-    /// What has happened. An open set: later releases may tell of more.
+    /// The kind of a recipe event. Later releases may add more kinds.
     public struct Kind: RawRepresentable, Hashable, Sendable {
-        /// A name for metrics.
+        /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
-        /// Takes the name.
+        /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
 
-        /// The caller waits, because others hold.
+        /// The caller has started to wait, because the resource is held by others.
         public static let waiting = Self(rawValue: "waiting")
-        /// The caller has given up waiting, or could not go on.
+        /// The caller has stopped waiting without acquiring the resource, by choice or because of an error.
         public static let gaveUp = Self(rawValue: "gaveUp")
-        /// The caller holds.
+        /// The caller has acquired the resource.
         public static let granted = Self(rawValue: "granted")
-        /// The caller has released what it held.
+        /// The caller has released the resource.
         public static let released = Self(rawValue: "released")
-        /// The caller holds no longer, although it has not released anything.
+        /// The caller has lost the resource without releasing it.
         public static let lost = Self(rawValue: "lost")
-        /// Something has failed that no call throws for: a scheduled job, a participant's step, or a repair in the
-        /// background. The reason says what it was.
+        /// Work has failed that has no caller to throw to: a scheduled job, a participant's step, or a background
+        /// repair. The event's reason names the work.
         public static let failed = Self(rawValue: "failed")
-        /// Due times of a schedule get no run.
+        /// A schedule has skipped one or more of its due runs.
         public static let skipped = Self(rawValue: "skipped")
-        /// A scheduler has another timetable than its schedule.
+        /// A scheduler was configured with a timetable that differs from the schedule's stored timetable.
         public static let differs = Self(rawValue: "differs")
     }
 
-    /// What has happened.
+    /// The kind of event.
     public let kind: Kind
-    /// The recipe, one of few: `lock`, `election`, `semaphore` …
+    /// The type of recipe, from a small set such as `lock`, `election` and `semaphore`.
     public let recipe: String
     /// The recipe's path, as the caller wrote it.
     public let path: String
-    /// How long the caller had waited, for ``Kind/granted`` and ``Kind/gaveUp``, or held, for ``Kind/released`` and
-    /// ``Kind/lost``.
+    /// The time spent waiting for ``Kind/granted`` and ``Kind/gaveUp``, or the time spent holding the resource for
+    /// ``Kind/released`` and ``Kind/lost``.
     public let duration: Duration?
-    /// The fencing token of what is or was held.
+    /// The fencing token of the grant that the event refers to.
     public let token: UInt64?
-    /// Why it has happened: a sentence for people, on one line.
+    /// A human-readable explanation on one line.
     public let reason: String?
 
     /// Makes an event. Control characters in the reason are replaced.
@@ -56,7 +56,7 @@ public struct RecipeEvent: Hashable, Sendable {
         self.reason = reason?.visible()
     }
 
-    /// How much it matters.
+    /// The suggested log level for the event.
     public var level: EventLevel {
         switch kind {
         case .lost, .failed, .differs: .warning
@@ -67,7 +67,7 @@ public struct RecipeEvent: Hashable, Sendable {
 }
 
 extension RecipeEvent: CustomStringConvertible {
-    /// A sentence on one line.
+    /// A one-line description for logs.
     public var description: String {
         let after = duration.map { " after \($0.wholeMilliseconds) ms" } ?? ""
         let sentence =

@@ -1,26 +1,27 @@
 import ConclaveCore
 
-/// A part of a recipe that takes its time; see ``ClientInstruments/within(_:_:)``.
+/// A phase of a recipe that can be timed or traced; see ``ClientInstruments/within(_:_:)``.
 public struct RecipeStep: Hashable, Sendable {
-    /// Which part it is. An open set: later releases may tell of more.
+    /// The kind of a step. Later releases may add more kinds.
     public struct Kind: RawRepresentable, Hashable, Sendable {
         /// A name for spans and metrics.
         public let rawValue: String
 
-        /// Takes the name.
+        /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
 
-        /// Waiting until something is held.
+        /// The wait to acquire a lock or another resource.
         public static let wait = Self(rawValue: "wait")
-        /// The caller's own work while something is held.
+        /// The caller's own work while it holds the resource.
         public static let hold = Self(rawValue: "hold")
-        /// One run of a scheduled job. The steps of an agreement bear the names of the participant's functions.
+        /// One run of a scheduled job. The steps of an agreement recipe are instead named after the participant's
+        /// methods.
         public static let run = Self(rawValue: "run")
     }
 
-    /// Which part it is.
+    /// The kind of step.
     public let kind: Kind
-    /// The recipe, one of few: `lock`, `election`, `semaphore` …
+    /// The type of recipe, from a small set such as `lock`, `election` and `semaphore`.
     public let recipe: String
     /// The recipe's path, as the caller wrote it.
     public let path: String
@@ -32,11 +33,11 @@ public struct RecipeStep: Hashable, Sendable {
         self.path = path
     }
 
-    /// Recipe and part, one of few: `lock wait`, `lock hold`.
+    /// The recipe and the kind of step, from a small set of names such as `lock wait` and `lock hold`.
     public var name: String { recipe + " " + kind.rawValue }
 }
 
 extension RecipeStep: CustomStringConvertible {
-    /// Recipe, part and path on one line.
+    /// The recipe, the kind of step and the path, on one line.
     public var description: String { (name + ": " + path).visible() }
 }

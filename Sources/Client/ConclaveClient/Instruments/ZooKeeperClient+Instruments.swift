@@ -1,14 +1,15 @@
 import ConclaveSystem
 
-/// What recipes tell the instruments of their client. Without instruments it costs a look, and no event is made.
+/// Lets recipes report to their client's instruments. Without instruments, each method costs one nil check and builds
+/// no event.
 extension ZooKeeperClient {
-    /// Whether anybody hears of recipes.
+    /// Whether the user has configured instruments for this client.
     package var hasInstruments: Bool { driver.instruments != nil }
 
-    /// Tells of something, in the calling task. Not under a lock: it runs the program's own code.
+    /// Reports an event synchronously. Do not call this while holding a lock, because it runs user code.
     package func tell(_ event: @autoclosure () -> RecipeEvent) { driver.instruments?.happened(event()) }
 
-    /// Runs a step of a recipe within what the instruments put around it, for instance a span.
+    /// Runs a step of a recipe inside the instruments' wrapper, such as a tracing span.
     package func within<R, Failure: Error>(
         _ step: @autoclosure () -> RecipeStep, _ body: () async throws(Failure) -> R
     ) async throws(Failure) -> R {

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// The name of a protected node: `_c_<guid>-<name>`.
+/// The name of a protected node, `_c_<guid>-<name>`. The GUID lets a client find its node after a lost reply.
 ///
-/// Source: Curator's protected mode, so that its tools see what the node is.
+/// Source: Curator's protected mode. Using the same format lets Curator's tools recognise these nodes.
 struct ProtectedName {
     let parent: String
     let prefix: String
@@ -15,12 +15,12 @@ struct ProtectedName {
         name = path[slash...].dropFirst()
     }
 
-    /// The path to ask for.
+    /// The path to send in the create request.
     var path: String { child(prefix + name) }
 
     func child(_ name: String) -> String { NodePath.text(of: name, below: parent) }
 
-    /// A random id in the form of a UUID of version 4.
+    /// Returns a random id formatted as a version 4 UUID.
     static func id(using random: RuntimeRandom) -> String {
         var bytes = withUnsafeBytes(of: (random.next(), random.next())) { Array($0) }
         bytes[6] = bytes[6] & 0x0F | 0x40

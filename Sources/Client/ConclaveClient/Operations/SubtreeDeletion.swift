@@ -2,13 +2,13 @@ import ConclaveCore
 import ConclaveWire
 import Synchronization
 
-/// How far a deletion has come.
+/// Counts the progress of a recursive deletion.
 package final class SubtreeProgress: Sendable {
     private let counts = Mutex((found: 0, deleted: 0))
 
     package init() {}
 
-    /// Nodes that were found so far, and those of them that are gone.
+    /// The number of nodes found so far, and how many of them have been deleted.
     package var nodes: (found: Int, deleted: Int) { counts.withLock { $0 } }
 
     func found(_ count: Int) { counts.withLock { $0.found = count } }
@@ -16,19 +16,19 @@ package final class SubtreeProgress: Sendable {
     func deleted(_ count: Int) { counts.withLock { $0.deleted += count } }
 }
 
-/// Deletes a node and everything below it: lists it from the top down, then deletes from the bottom up. Several requests are
-/// on their way at a time, each for many nodes.
+/// Deletes a node and all its descendants. It lists the subtree top-down and then deletes it bottom-up, with several
+/// batched requests in flight at a time.
 struct SubtreeDeletion {
     let client: ZooKeeperClient
     let path: String
-    /// Nodes in one request.
+    /// The maximum number of nodes in one request.
     let batch: Int
     let progress: SubtreeProgress
 
     static let defaultBatch = 1_000
-    /// Requests at a time.
+    /// The maximum number of concurrent requests.
     private static let width = 8
-    /// How often the subtree is listed, if others make nodes meanwhile.
+    /// The maximum number of attempts if other clients keep creating nodes in the subtree.
     private static let rounds = 16
 
     func run() async throws(ZooKeeperError) {
@@ -40,7 +40,7 @@ struct SubtreeDeletion {
             do throws(ZooKeeperError) {
                 return try await delete(list)
             } catch {
-                // Somebody made a node while the list was worked off.
+                // `notEmpty` means that another client created a node after the listing, so list the subtree again.
                 guard error.code == .notEmpty, round < Self.rounds else { throw error }
             }
         }
@@ -73,14 +73,14 @@ struct SubtreeDeletion {
         return list
     }
 
-    /// What was found below the nodes of one part, or why nothing was.
+    /// The children of each node in one batch, or the error from listing them.
     private struct Answer: Sendable {
         let part: Int
         var names: [[String]] = []
         var failure: ZooKeeperError?
     }
 
-    /// The names of the children of each node, in the order of the nodes.
+    /// Lists the batches concurrently, and returns the child names of each node in the order of `parts`.
     private func children(of parts: [[String]]) async throws(ZooKeeperError) -> [[[String]]] {
         let answers = await withTaskGroup(of: Answer.self) { group in
             for (part, paths) in parts.enumerated() { group.addTask { await answer(part, paths) } }
@@ -96,7 +96,8 @@ struct SubtreeDeletion {
         return names
     }
 
-    /// A function of its own: as a tuple made where the task begins, the optimiser of Swift 6.3 loses the number of the part.
+    /// Lists one batch. This is a separate function because Swift 6.3's optimiser loses the value of `part` when the
+    /// result is built as a tuple inside the task's closure.
     private func answer(_ part: Int, _ paths: [String]) async -> Answer {
         do throws(ZooKeeperError) {
             let names = try await children(of: paths)
@@ -111,10 +112,10 @@ struct SubtreeDeletion {
         all.reserveCapacity(paths.count)
         for (parent, result) in zip(paths, try await client.read(paths.map { .children($0) })) {
             switch result {
-            // The servers' own nodes cannot be deleted.
+            // Skip `/zookeeper`, which belongs to the servers and cannot be deleted.
             case .children(let names): all.append(parent == "/" ? names.filter(isOurs) : names)
             case .failed(let error):
-                // Deleted by somebody else meanwhile.
+                // `noNode` means that another client has already deleted this node.
                 guard error.code == .noNode else { throw error }
                 all.append([])
             case .data:
@@ -128,11 +129,12 @@ struct SubtreeDeletion {
 
     // MARK: Deleting
 
-    /// A transaction is sent only when none is on its way that deletes children of its nodes.
+    /// Deletes the listed nodes in concurrent transactions. A transaction is held back while an in-flight transaction
+    /// deletes children of its nodes.
     private func delete(_ list: SubtreeList) async throws(ZooKeeperError) {
         let failure = await withTaskGroup(of: ZooKeeperError?.self) { group -> ZooKeeperError? in
             var running = 0
-            // The last place among the nodes on their way; the other ones have no later parents.
+            // The highest list index among the in-flight nodes. No other in-flight node has a parent later in the list.
             var last = 0
             var end = list.count
             while end > 0 {
@@ -144,7 +146,7 @@ struct SubtreeDeletion {
                 }
                 if running == 0 { last = end - 1 }
                 running += 1
-                // The root of everything stays.
+                // The root of the whole tree cannot be deleted.
                 let doomed = paths.last == "/" && client.chroot == "/" ? paths.dropLast() : paths[...]
                 group.addTask { await delete(doomed) }
                 end = first
@@ -155,10 +157,10 @@ struct SubtreeDeletion {
         if let failure { throw failure }
     }
 
-    /// Deletes nodes, children before their parents. If that is too much for one transaction, or if somebody else has deleted
-    /// some of them, in halves.
+    /// Deletes nodes in one transaction, children before parents. If the transaction is too large or a node is already
+    /// gone, the batch is split in half and each half is retried.
     private func delete(_ paths: ArraySlice<String>) async -> ZooKeeperError? {
-        // What is still to be deleted, the next part last.
+        // A stack of the batches that remain to be deleted.
         var parts = [paths]
         while let part = parts.popLast() {
             do throws(ZooKeeperError) {

@@ -1,42 +1,44 @@
-/// The nodes of a subtree, level by level: parents before their children, the children of one node together.
+/// The nodes of a subtree in breadth-first order, so parents precede their children and siblings are adjacent.
 ///
-/// Each is its name and the place of its parent, so that a million children take little more than their names.
+/// Each entry stores a name and the index of its parent instead of a full path, so that a million children need little
+/// more memory than their names.
 struct SubtreeList {
     private var nodes: [(name: String, parent: Int32)]
 
-    /// The most nodes that it can hold.
+    /// The maximum number of nodes in the list.
     static let limit = Int(Int32.max)
 
     init(_ root: String) { nodes = [(root, -1)] }
 
     var count: Int { nodes.count }
 
-    /// The place of a node's parent; -1 for the root's. It grows with the place of the node, or stays.
+    /// Returns the index of a node's parent, or -1 for the root. Parent indices never decrease along the list.
     func parent(of place: Int) -> Int { Int(nodes[place].parent) }
 
-    /// The places of parents must grow from call to call.
+    /// Appends the children of the node at index `parent`, which must increase from call to call.
     mutating func append(_ names: some Collection<String>, below parent: Int) {
         for name in names { nodes.append((name, Int32(parent))) }
     }
 
-    /// The paths from a place on, as many as make a request of bearable length: at least one, at most `limit`.
+    /// Returns the paths from index `first` onwards that fit in one request: at least one, and at most `limit`.
     func paths(from first: Int, limit: Int) -> [String] {
         paths(of: first..<min(first + limit, nodes.count))
     }
 
-    /// The same towards the front: those before a place, the last one first.
+    /// Returns the paths before index `end` that fit in one request, in reverse order: at least one, and at most
+    /// `limit`.
     func paths(before end: Int, limit: Int) -> [String] {
         paths(of: (max(0, end - limit)..<end).reversed())
     }
 
-    /// What the paths of one request may take; far below the limit of every server.
+    /// The maximum total size of the paths in one request. It is far below the usual server limit.
     private static let requestBytes = 65_536
 
     private func paths(of places: some Collection<Int>) -> [String] {
         var paths: [String] = []
         paths.reserveCapacity(places.count)
         var bytes = 0
-        // Neighbours mostly have the same parent.
+        // Cache the parent's path, because adjacent nodes usually share a parent.
         var folder = (place: -1, path: "")
         for place in places {
             let node = nodes[place]
@@ -49,7 +51,7 @@ struct SubtreeList {
         return paths
     }
 
-    /// The path of a node with a slash behind it; empty for what stands above the root.
+    /// Returns the path of the node at this index with a trailing slash, or an empty string for index -1.
     private func folder(_ place: Int32) -> String {
         var names: [String] = []
         var place = place
@@ -57,7 +59,7 @@ struct SubtreeList {
             names.append(nodes[Int(place)].name)
             place = nodes[Int(place)].parent
         }
-        // The root of everything ends with its slash already.
+        // The path "/" already ends with a slash.
         return names.reversed().reduce(into: "") { $0 += $1 == "/" ? $1 : $1 + "/" }
     }
 }

@@ -8,12 +8,12 @@ extension ZooKeeperClient {
         let full = try driver.fullPath(prefix, for: "getEphemerals")
         let reply = try await driver.reply(to: .getEphemerals(prefix: full), "getEphemerals", prefix)
         guard case .names(let paths) = reply else { throw driver.unexpected(reply, "getEphemerals", prefix) }
-        // The server compares text, so that /ab is found under /a.
+        // The server matches by string prefix, so it also returns /ab for /a. Filter out such paths.
         let folder = full == .root ? "/" : full.text + "/"
         return paths.filter { $0 == full.text || $0.hasPrefix(folder) }.map(chrootless).sorted()
     }
 
-    /// How many nodes there are below a node.
+    /// Returns the number of nodes below a node, at any depth.
     public func descendantCount(of path: String) async throws(ZooKeeperError) -> Int {
         let full = try driver.fullPath(path, for: "getAllChildrenNumber")
         let reply = try await driver.reply(to: .getAllChildrenNumber(path: full), "getAllChildrenNumber", path)
@@ -21,14 +21,14 @@ extension ZooKeeperClient {
         return Int(count)
     }
 
-    /// Who the server takes this connection for.
+    /// Returns the identities that the server has authenticated for this connection.
     public func identities() async throws(ZooKeeperError) -> [Identity] {
         let reply = try await driver.reply(to: .whoAmI, "whoAmI", nil)
         guard case .identities(let identities) = reply else { throw driver.unexpected(reply, "whoAmI", nil) }
         return identities
     }
 
-    /// Adds an identity to the session; it is proven again on every later connection.
+    /// Adds an identity to the session. The client resends the credential on every later connection.
     ///
     /// - Throws: `authenticationFailed`, which ends the session.
     public func authenticate(_ credential: Credential) async throws(ZooKeeperError) {
@@ -36,9 +36,9 @@ extension ZooKeeperClient {
         _ = try driver.body(outcome, "authenticate with scheme \(credential.scheme)", nil)
     }
 
-    /// The ensemble's configuration as text, one server a line; empty on a standalone server.
+    /// Returns the ensemble's configuration as text, with one server per line. It is empty on a standalone server.
     public func configuration() async throws(ZooKeeperError) -> NodeData {
-        // Outside of every chroot.
+        // This path is absolute, so the chroot prefix is not added.
         let path = "/zookeeper/config"
         let request = ClientRequest.getData(path: NodePath(path), watch: false)
         let reply = try await driver.reply(to: request, "getData", path)
@@ -46,7 +46,7 @@ extension ZooKeeperClient {
         return NodeData(data: data, stat: stat)
     }
 
-    /// The same with a watch on its next change.
+    /// Returns the ensemble's configuration, and a watch that fires on its next change.
     package func watchConfiguration() async throws(ZooKeeperError) -> (node: NodeData, change: Watch) {
         let path = NodePath("/zookeeper/config")
         let (outcome, change) = await driver.outcome(
@@ -54,13 +54,13 @@ extension ZooKeeperClient {
         return (try driver.data(outcome, path.text), change)
     }
 
-    /// Changes the members of the ensemble: by joining and leaving ones, or all at once.
+    /// Changes the membership of the ensemble, either incrementally or by replacing the whole list.
     ///
     /// - Parameters:
-    ///   - joining: `server.N=…` lines, separated by commas.
-    ///   - leaving: ids, separated by commas.
-    ///   - members: all `server.N=…` lines of the new configuration; not together with the other two.
-    ///   - version: the configuration's version (its `mzxid`) it must have before; -1 takes any.
+    ///   - joining: the `server.N=…` lines of the servers to add, separated by commas.
+    ///   - leaving: the ids of the servers to remove, separated by commas.
+    ///   - members: all `server.N=…` lines of the new configuration. It cannot be combined with `joining` or `leaving`.
+    ///   - version: the expected version (`mzxid`) of the current configuration, or -1 to accept any version.
     /// - Returns: the new configuration.
     @discardableResult
     public func reconfigure(

@@ -3,14 +3,14 @@ import ConclaveSession
 import ConclaveWire
 
 extension ZooKeeperClient {
-    /// Makes a node.
+    /// Creates a node.
     ///
     /// - Parameters:
-    ///   - path: where the node goes. For sequential modes the server adds a number to its name.
-    ///   - data: what the node contains: a little less than 1 MiB unless the server allows more; `nil` is null.
-    ///   - mode: how long the node stays, and whether the server numbers it.
-    ///   - acl: who may do what with the node.
-    /// - Returns: the path, completed by the server's number for sequential modes, and the node's facts.
+    ///   - path: the node's path. In sequential modes, the server appends a sequence number.
+    ///   - data: the node's data, limited to just under 1 MiB unless the server allows more. `nil` stores null.
+    ///   - mode: the node's lifetime, and whether it is sequential.
+    ///   - acl: the node's access control list.
+    /// - Returns: the node's final path, including any sequence number, and its metadata.
     /// - Throws: `nodeExists`, `noNode` (no parent), `noChildrenForEphemerals`, `noAuth`, `invalidACL`,
     ///   `quotaExceeded`; after `connectionLoss` the node may exist: see ``createProtected(_:prefix:_:mode:acl:)``.
     @discardableResult
@@ -24,32 +24,32 @@ extension ZooKeeperClient {
     /// Deletes a node that has no children.
     ///
     /// - Parameters:
-    ///   - path: the node.
-    ///   - version: the data version it must have; `nil` takes any.
+    ///   - path: the node's path.
+    ///   - version: the expected data version, or `nil` to accept any version.
     /// - Throws: `noNode`, `notEmpty`, `badVersion`, `noAuth`.
     public func delete(_ path: String, version: Int32? = nil) async throws(ZooKeeperError) {
         let full = try driver.fullPath(path, for: "delete")
         _ = try await driver.reply(to: .delete(path: full, version: version ?? -1), "delete", path)
     }
 
-    /// The facts of a node; `nil` if it does not exist.
+    /// Returns a node's metadata, or `nil` if the node does not exist.
     public func exists(_ path: String) async throws(ZooKeeperError) -> Stat? {
         try await exists(path, consistency: .sequential)
     }
 
-    /// As ``exists(_:)``, and as new as `consistency` says.
+    /// Works like ``exists(_:)``, with the given read consistency.
     public func exists(_ path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> Stat? {
         let full = try driver.fullPath(path, for: "exists")
         let outcome = await driver.outcome(of: .exists(path: full, watch: false), "exists", path, consistency)
         return try driver.existence(outcome, path)
     }
 
-    /// The data and facts of a node. Throws `noNode`, `noAuth`.
+    /// Returns a node's data and metadata. Throws `noNode` or `noAuth`.
     public func data(at path: String) async throws(ZooKeeperError) -> NodeData {
         try await data(at: path, consistency: .sequential)
     }
 
-    /// As ``data(at:)``, and as new as `consistency` says.
+    /// Works like ``data(at:)``, with the given read consistency.
     public func data(at path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> NodeData {
         let full = try driver.fullPath(path, for: "getData")
         let outcome = await driver.outcome(of: .getData(path: full, watch: false), "getData", path, consistency)
@@ -59,11 +59,11 @@ extension ZooKeeperClient {
     /// Replaces the data of a node.
     ///
     /// - Parameters:
-    ///   - path: the node.
-    ///   - data: what it contains from now on; `nil` is null.
-    ///   - version: the data version it must have before; `nil` takes any.
-    /// - Throws: `noNode`, `badVersion`, `noAuth`, `quotaExceeded`. After `connectionLoss` with a version, read back
-    ///   before trying again: `badVersion` may mean that the first attempt was done.
+    ///   - path: the node's path.
+    ///   - data: the new data. `nil` stores null.
+    ///   - version: the expected data version, or `nil` to accept any version.
+    /// - Throws: `noNode`, `badVersion`, `noAuth`, `quotaExceeded`. If a call with a version throws `connectionLoss`,
+    ///   read the node before retrying, because `badVersion` on a retry may mean that the first attempt succeeded.
     @discardableResult
     public func setData(
         at path: String, to data: [UInt8]?, version: Int32? = nil
@@ -73,12 +73,12 @@ extension ZooKeeperClient {
         return try await stat(request, "setData", path)
     }
 
-    /// The children of a node, sorted, and the node's facts. Throws `noNode`, `noAuth`.
+    /// Returns the sorted names of a node's children, and the node's metadata. Throws `noNode` or `noAuth`.
     public func children(of path: String) async throws(ZooKeeperError) -> Children {
         try await children(of: path, consistency: .sequential)
     }
 
-    /// As ``children(of:)``, and as new as `consistency` says.
+    /// Works like ``children(of:)``, with the given read consistency.
     public func children(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> Children {
         let full = try driver.fullPath(path, for: "getChildren")
         let outcome = await driver.outcome(
@@ -86,12 +86,13 @@ extension ZooKeeperClient {
         return try driver.children(outcome, path)
     }
 
-    /// Who may do what with a node, and its facts. Without admin permission password hashes are hidden.
+    /// Returns a node's access control list and metadata. Password hashes are hidden unless the client has admin
+    /// permission.
     public func acl(of path: String) async throws(ZooKeeperError) -> (acl: [ACL], stat: Stat) {
         try await acl(of: path, consistency: .sequential)
     }
 
-    /// As ``acl(of:)``, and as new as `consistency` says.
+    /// Works like ``acl(of:)``, with the given read consistency.
     public func acl(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
         acl: [ACL], stat: Stat
     ) {
@@ -104,9 +105,9 @@ extension ZooKeeperClient {
     /// Replaces the access control list of a node.
     ///
     /// - Parameters:
-    ///   - path: the node.
-    ///   - acl: who may do what with it from now on.
-    ///   - version: the ACL version (`aversion`) it must have before; `nil` takes any.
+    ///   - path: the node's path.
+    ///   - acl: the new access control list.
+    ///   - version: the expected ACL version (`aversion`), or `nil` to accept any version.
     @discardableResult
     public func setACL(
         of path: String, to acl: [ACL], version: Int32? = nil
@@ -115,8 +116,9 @@ extension ZooKeeperClient {
         return try await stat(.setACL(path: full, acl: acl, version: version ?? -1), "setACL", path)
     }
 
-    /// Returns when the connected server has everything that was committed before the call: reads after it are at least
-    /// so new. Conclave's leader makes sure that it still leads; Apache's does not.
+    /// Waits until the connected server has applied every write that was committed before this call, so that later
+    /// reads see those writes. Conclave's leader first confirms that it is still the leader, whereas Apache ZooKeeper's
+    /// leader does not.
     public func sync(_ path: String = "/") async throws(ZooKeeperError) {
         _ = try await driver.reply(to: .sync(path: try driver.fullPath(path, for: "sync")), "sync", path)
     }

@@ -2,27 +2,26 @@ public import ConclaveCore
 import ConclaveSession
 
 extension ZooKeeperClient {
-    /// Makes a node so that a lost answer does no harm: the name gets an id, and after a lost connection the node is
-    /// looked for before it is made again.
+    /// Creates a node exactly once, even if replies are lost. The node's name contains a unique id, and after a lost
+    /// connection the client looks for that id before it retries.
     ///
-    /// Only a node whose name has the id **and**, for ephemeral modes, whose owner is this session is taken for one's
-    /// own: a node of a dying earlier session is not. Survives any number of lost connections while the session lives.
-    /// Never makes two.
+    /// In ephemeral modes, a node with the id must **also** be owned by this session, so a node left by an expiring
+    /// earlier session is ignored. The call survives any number of lost connections while the session is alive.
     ///
     /// - Parameters:
     ///   - path: the node's path without the prefix: `/locks/x-` becomes `/locks/_c_<id>-x-`.
-    ///   - prefix: the id, without slashes; `nil` makes a random one.
-    ///   - data: what the node contains; `nil` is null.
-    ///   - mode: how long the node stays, and whether the server numbers it.
-    ///   - acl: who may do what with the node.
-    /// - Throws: as ``create(_:_:mode:acl:)`` except for connection loss. If the calling task is cancelled, a node that
-    ///   may have been made is deleted in the background, for as long as the session lives.
+    ///   - prefix: the id, which must not contain slashes, or `nil` for a random id.
+    ///   - data: the node's data. `nil` stores null.
+    ///   - mode: the node's lifetime, and whether it is sequential.
+    ///   - acl: the node's access control list.
+    /// - Throws: the errors of ``create(_:_:mode:acl:)``, except for connection loss. If the calling task is cancelled,
+    ///   the client deletes any created node in the background, retrying while the session is alive.
     public func createProtected(
         _ path: String, prefix: String? = nil, _ data: [UInt8]? = [], mode: CreateMode = .persistent,
         acl: [ACL] = .clientDefault
     ) async throws(ZooKeeperError) -> CreatedNode {
         let name = ProtectedName(path, id: prefix ?? ProtectedName.id(using: RuntimeRandom(runtime)))
-        // Whether a request may have made the node although nobody heard so.
+        // Whether an earlier attempt, whose reply was lost, may have created the node.
         var isInDoubt = false
         while true {
             do throws(ZooKeeperError) {
@@ -40,10 +39,10 @@ extension ZooKeeperClient {
         }
     }
 
-    /// Looks for the node that an unanswered create may have made.
+    /// Looks for the node that an unanswered create request may have created.
     ///
-    /// The sync makes the server see everything that was committed before. A create that is still on its way through
-    /// the old server cannot come later: servers refuse requests of a session that has moved on.
+    /// The sync brings the server up to date with all committed writes. A create that is still in transit through the
+    /// old server cannot commit later, because servers reject requests from a session's previous connection.
     private func findOwn(
         _ name: ProtectedName, isEphemeral: Bool
     ) async throws(ZooKeeperError) -> CreatedNode? {

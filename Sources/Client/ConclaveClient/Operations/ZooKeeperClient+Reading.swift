@@ -3,18 +3,18 @@ import ConclaveSession
 import ConclaveWire
 
 extension ZooKeeperClient {
-    /// Reads several nodes, any number, with one request if that is possible. They are not read at one moment, and one that
-    /// fails does not affect the others.
+    /// Reads any number of nodes, in one request if possible. The reads are not an atomic snapshot, and a failed read
+    /// does not affect the others.
     ///
-    /// A request or an answer that is too long is tried again in halves, down to one node; what is too long then fails with
-    /// `badArguments` in its place.
+    /// If the request or its reply is too large, the batch is split in half repeatedly. A single read that is still too
+    /// large has a `badArguments` failure as its result.
     ///
-    /// - Returns: a result for each read, in their order.
+    /// - Returns: one result for each read, in the same order.
     public func read(_ reads: [ReadOperation]) async throws(ZooKeeperError) -> [ReadResult] {
         try await read(reads, consistency: .sequential)
     }
 
-    /// As ``read(_:)``, and as new as `consistency` says.
+    /// Works like ``read(_:)``, with the given read consistency.
     public func read(_ reads: [ReadOperation], consistency: ReadConsistency) async throws(ZooKeeperError)
         -> [ReadResult]
     {
@@ -29,7 +29,7 @@ extension ZooKeeperClient {
         }
         var results: [ReadResult] = []
         results.reserveCapacity(reads.count)
-        // What is still to be read, the next part last.
+        // A stack of the index ranges that remain to be read.
         var parts = [requests.indices]
         while let part = parts.popLast() {
             if let found = try await read(Array(requests[part]), for: reads[part], consistency) {
@@ -43,7 +43,7 @@ extension ZooKeeperClient {
         return results
     }
 
-    /// - Returns: `nil` if that was too much for one request.
+    /// Performs the reads in one request. Returns `nil` if the request or its reply was too large.
     private func read(
         _ requests: [ClientRequest], for reads: ArraySlice<ReadOperation>, _ consistency: ReadConsistency
     ) async throws(ZooKeeperError) -> [ReadResult]? {
@@ -55,7 +55,7 @@ extension ZooKeeperClient {
         let outcome = await driver.outcome(of: .multiRead(requests), attempted, path, consistency)
         switch outcome {
         case .failed(let failure) where failure.isTooLong: return nil
-        // So servers refuse to read more for one request than they want to keep at once.
+        // Servers return this error when the reply to one request would need more memory than they allow.
         case .refused(.marshallingError): return nil
         case .failed, .refused, .reply: break
         }
@@ -66,7 +66,7 @@ extension ZooKeeperClient {
         return zip(reads, results).map(Self.result)
     }
 
-    /// Reads a single node as everybody else does, for that has the highest limits.
+    /// Reads one node with an ordinary request, which has higher size limits than a multiRead.
     private func read(_ request: ClientRequest, for read: ReadOperation, _ consistency: ReadConsistency)
         async throws(ZooKeeperError) -> ReadResult
     {

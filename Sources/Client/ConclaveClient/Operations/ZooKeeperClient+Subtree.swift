@@ -1,10 +1,10 @@
 public import ConclaveCore
 
 extension ZooKeeperClient {
-    /// Makes a node and everything above it that is missing, the chroot included; what exists stays as it is.
+    /// Creates a node and all its missing ancestors, including the chroot. Existing nodes are left unchanged.
     public func ensurePath(_ path: String, acl: [ACL] = .clientDefault) async throws(ZooKeeperError) {
         var missing = [try driver.fullPath(path, for: "ensurePath")]
-        // From the bottom up until something can be made, then down again: the usual case costs one request.
+        // Walk up until a create succeeds, then back down. If the parent exists, this costs only one request.
         while let next = missing.last {
             let outcome = await driver.makeOrFind(next, acl, asked: path)
             switch outcome {
@@ -20,17 +20,18 @@ extension ZooKeeperClient {
         }
     }
 
-    /// Deletes a node and everything below it, any number, the lowest first: in transactions of up to 1,000 nodes, several at
-    /// a time. Not one transaction: others may see a part of it, and nodes that others make meanwhile are deleted too.
+    /// Deletes a node and all its descendants, deepest first, in concurrent transactions of up to 1,000 nodes. The
+    /// deletion is not atomic: other clients may see a partly deleted subtree, and nodes that they create meanwhile are
+    /// deleted too.
     ///
-    /// Takes memory for the names of all nodes. Cancelling the calling task leaves the rest where it is.
-    /// - Throws: `noNode` if the node does not exist; `notEmpty` if others keep making nodes faster than they can be
-    ///   deleted.
+    /// The names of all nodes are held in memory. Cancelling the calling task leaves the remaining nodes in place.
+    /// - Throws: `noNode` if the node does not exist, or `notEmpty` if other clients keep creating nodes faster than
+    ///   they can be deleted.
     public func deleteSubtree(_ path: String) async throws(ZooKeeperError) {
         try await deleteSubtree(path, batch: SubtreeDeletion.defaultBatch)
     }
 
-    /// The same with so many nodes in a transaction at most, and with somebody who is told how far it is.
+    /// Deletes a subtree with at most `batch` nodes per transaction, and updates `progress` as it goes.
     package func deleteSubtree(
         _ path: String, batch: Int, progress: SubtreeProgress = SubtreeProgress()
     ) async throws(ZooKeeperError) {

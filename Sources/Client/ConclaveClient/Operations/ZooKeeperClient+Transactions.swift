@@ -3,12 +3,14 @@ import ConclaveSession
 import ConclaveWire
 
 extension ZooKeeperClient {
-    /// Does all operations or none, at one zxid; each sees the effects of those before it.
+    /// Performs the operations atomically, with one zxid. Each operation sees the effects of the operations before it.
     ///
-    /// - Parameter operations: any number whose request is no longer than ``Options/maximumFrameBytes`` and the servers'
-    ///   `jute.maxbuffer`; else `badArguments` with both numbers, and nothing was done.
-    /// - Returns: a result for each operation, in their order.
-    /// - Throws: what the first operation that failed would have thrown, with its path, and its index in the message.
+    /// - Parameter operations: the operations, which together must fit within ``Options/maximumFrameBytes`` and the
+    ///   servers' `jute.maxbuffer`. Otherwise the call has no effect and throws `badArguments`, stating the size and
+    ///   the limit.
+    /// - Returns: one result for each operation, in the same order.
+    /// - Throws: the error of the first failed operation. The error has that operation's path, and its index is in the
+    ///   message.
     @discardableResult
     public func transaction(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
         let outcome = await driver.outcome(

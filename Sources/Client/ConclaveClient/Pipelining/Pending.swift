@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveSystem
 import Synchronization
 
-/// The answer to a request of a ``Pipeline``. Nobody has to ask for it.
+/// The future result of one request in a ``Pipeline``. The caller is free to ignore it.
 package struct Pending<Value>: Sendable {
     private let call: PipelinedCall
     private let decode: @Sendable (SessionDriver, RequestOutcome) throws(ZooKeeperError) -> Value
@@ -16,10 +16,10 @@ package struct Pending<Value>: Sendable {
         self.decode = decode
     }
 
-    /// Waits for it, after the pipeline was sent. Cancellation ends all requests of the pipeline that have no answer yet; those
-    /// that were sent may still take effect.
+    /// Waits for the result. Call this only after sending the pipeline. Cancelling the task cancels all unanswered
+    /// requests of the pipeline, although requests that were sent may still take effect.
     package func value() async throws(ZooKeeperError) -> Value {
-        // Throws only when cancelled.
+        // The wait throws only if the task is cancelled.
         if (try? await call.outcome.wait()) == nil { call.cancelPipeline() }
         let outcome = await call.outcome.outcome()
         if let observer = ClientStep.observer, call.isFirstLook() { await observer("answer \(call.step)") }
@@ -33,7 +33,7 @@ package struct Pending<Value>: Sendable {
         }
     }
 
-    /// The same; `nil` if there is no such node.
+    /// Works like ``value()``, but returns `nil` if the node does not exist.
     package func valueIfPresent() async throws(ZooKeeperError) -> Value? {
         do {
             return try await value()
@@ -42,17 +42,18 @@ package struct Pending<Value>: Sendable {
         }
     }
 
-    /// Waits for it, and returns whether it is a success. If the task is cancelled first it is none, and the request goes on.
+    /// Waits for the result and returns whether the request succeeded. If the task is cancelled first, this returns
+    /// `false` without cancelling the request.
     package func succeeds() async -> Bool {
-        // Both tell their reason to whoever asks for the value.
+        // Both errors can be discarded here, because a caller that needs the reason gets it from `value()`.
         guard (try? await call.outcome.wait()) != nil else { return false }
         return (try? await value()) != nil
     }
 
-    /// Whether it is known by now that no answer will come.
+    /// Whether the request has already failed without a reply, for example because the connection was lost.
     package var hasFailed: Bool { if case .failed? = call.outcome.value { true } else { false } }
 
-    /// Why the server has refused it, if it has by now.
+    /// The server's error code if it has already rejected the request, otherwise `nil`.
     package var refusal: ZooKeeperError.Code? {
         if case .refused(let code)? = call.outcome.value { code } else { nil }
     }
@@ -82,14 +83,14 @@ final class PipelinedCall: Sendable {
 
     deinit {
         let (id, arms, isTold) = state.withLock { ($0.id, $0.watch != nil, $0.ended != nil) }
-        // Before the watch goes: the answer would arm it for nobody.
+        // Cancel the request before its watch is released, or the reply would register a watcher with no owner.
         if arms, let id, outcome.value == nil { driver.cancel([id]) }
         guard isTold else { return }
         let unheard = RequestFailure(.cancelled, wasSent: true, reason: "nobody has waited for the answer")
         end(driver.error(outcome.value ?? .failed(unheard), attempted, path) { _ in nil })
     }
 
-    /// See ``ClientStep``.
+    /// The operation and path, as reported to the test hook ``ClientStep/observer``.
     var step: String { "\(attempted) \(path ?? "")" }
 
     func keep(_ watch: Watch) { state.withLock { $0.watch = watch } }
@@ -107,6 +108,6 @@ final class PipelinedCall: Sendable {
         state.withLock { $0.ended = ended }
     }
 
-    /// Tells the instruments, once.
+    /// Reports the end of the call to the instruments. Later calls have no effect.
     func end(_ error: ZooKeeperError?) { state.withLock { $0.ended.take() }?(error) }
 }

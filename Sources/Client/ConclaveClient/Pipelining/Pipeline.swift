@@ -4,8 +4,8 @@ import ConclaveSystem
 import ConclaveWire
 import Synchronization
 
-/// Requests that travel together. The servers perform those of a session in order, so each sees the effects of those before it,
-/// and all cost one round trip.
+/// A batch of requests that are sent together and cost one round trip. Servers execute a session's requests in order,
+/// so each request sees the effects of the earlier ones.
 ///
 /// ```swift
 /// var pipeline = Pipeline(client)
@@ -15,12 +15,13 @@ import Synchronization
 /// let (own, others) = (try await made.value(), try await listing.value())
 /// ```
 ///
-/// It is no transaction: one request fails by itself, and the others are performed. Each call is that of ``ZooKeeperClient``.
+/// A pipeline is not a transaction: if one request fails, the others are still executed. Each method behaves like its
+/// counterpart in ``ZooKeeperClient``.
 package struct Pipeline {
-    /// When the bytes leave.
+    /// Determines when the requests are written to the socket.
     package enum Urgency {
         case now
-        /// With the loop's next turn, which takes those of other tasks along.
+        /// Write in the next iteration of the event loop, which batches these requests with those of other tasks.
         case soon
     }
 
@@ -39,7 +40,8 @@ package struct Pipeline {
         }
     }
 
-    /// Creates a node that a later request needs and that may exist. Instruments do not hear of it, and nobody need wait for it.
+    /// Creates a node that a later request needs and that may already exist. The request is not reported to the
+    /// instruments, and its result can be ignored.
     @discardableResult
     package mutating func provide(
         _ path: String, _ data: [UInt8] = [], mode: CreateMode, acl: [ACL]
@@ -88,10 +90,11 @@ package struct Pipeline {
         }
     }
 
-    /// The children in the server's order: sorting a long list takes longer than fetching it.
+    /// Lists a node's children unsorted, because sorting a long list takes longer than fetching it.
     ///
-    /// - Parameter newest: how many of the newest are enough. A server that is known to be Conclave's may leave out older ones,
-    ///   which `numChildren` shows. Others are not asked: not every server passes over bytes behind a request.
+    /// - Parameter newest: the number of newest children that the caller needs. A Conclave server may then omit older
+    ///   children, which the caller can detect from `numChildren`. The hint is not sent to other servers, because not
+    ///   all of them ignore extra bytes after a request.
     package mutating func names(below path: String, newest: Int32? = nil) -> Pending<Children> {
         let newest = newest != nil && driver.state.withLock { $0.machine.confirmsPings } ? newest : nil
         return add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
@@ -115,7 +118,7 @@ package struct Pipeline {
         }
     }
 
-    /// See ``names(below:)``.
+    /// Lists a node's children unsorted, and sets a one-shot watch on them.
     package mutating func watchNames(below path: String) -> Pending<(children: Children, change: Watch)> {
         watch(.children, "getChildren", path, { .getChildren2(path: $0, watch: true) }) {
             driver, outcome, watch throws(ZooKeeperError) in (try driver.unsortedChildren(outcome, path), watch)
@@ -124,10 +127,11 @@ package struct Pipeline {
 
     // MARK: - Sending
 
-    /// Sends all requests and returns at once. In a task that is cancelled none is sent, and all throw `cancelled`.
+    /// Sends all requests without waiting for replies. If the task is already cancelled, nothing is sent and every
+    /// result throws `cancelled`.
     ///
-    /// - Parameter ordered: is given the step that puts the requests in their place among those of other tasks, for whoever keeps
-    ///   a record of that order under a lock.
+    /// - Parameter ordered: wraps the step that enqueues the requests. A caller can run that step under its own lock,
+    ///   to record the order of requests from concurrent tasks.
     package func send(_ urgency: Urgency = .now, ordered: (() -> Void) -> Void = { $0() }) async {
         await announce()
         guard !Task.isCancelled else {
@@ -138,7 +142,7 @@ package struct Pipeline {
         driver.flush(urgency)
     }
 
-    /// The same whatever has become of the task: for giving something up.
+    /// Sends all requests even if the task is cancelled. Use this for cleanup, such as releasing a lock.
     package func sendRegardless(_ urgency: Urgency = .now) async {
         await announce()
         driver.submit(calls)
@@ -194,9 +198,9 @@ package struct Pipeline {
 /// A call of a pipeline before it is sent.
 struct PipelinedRequest {
     let call: PipelinedCall
-    /// `nil` if its arguments are bad.
+    /// The request to send, or `nil` if the call's arguments are invalid.
     let request: ClientRequest?
     var interest: WatchInterest?
-    /// Whether instruments hear of it.
+    /// Whether the call is reported to the client's instruments.
     var isTold = true
 }

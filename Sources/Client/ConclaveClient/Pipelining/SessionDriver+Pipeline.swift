@@ -4,7 +4,8 @@ import ConclaveSystem
 import Synchronization
 
 extension SessionDriver {
-    /// Gives requests to the machine, one behind the other, and sends nothing. From the first that it does not take on, all fail.
+    /// Submits consecutive requests to the session machine without writing to the socket. If the machine rejects a
+    /// request, that request and all later ones fail.
     func submit(_ requests: [PipelinedRequest]) {
         let now = runtime.sessionNow
         var ids: [RequestID] = []
@@ -45,7 +46,7 @@ extension SessionDriver {
         }
     }
 
-    /// Nobody waits for these requests any more. What has been sent may still take effect.
+    /// Completes these requests with a cancellation error. Requests that were already sent may still take effect.
     func cancel(_ ids: [RequestID]) {
         let ended = state.withLock { state in
             ids.compactMap { id -> (OneShot<RequestOutcome>, Bool)? in

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveTransport
 import Synchronization
 
-/// The loop that all clients of the process share: started by the first of them, never ended.
+/// The event loop that all clients in the process share. The first client starts it, and it never stops.
 enum ClientLoop {
     private static let loop = Mutex<EventLoop?>(nil)
 

@@ -2,54 +2,57 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 
-/// What one session runs on: clocks, chance, tasks, a loop and a network. The system's, or a simulator's.
+/// The environment of one session: clocks, randomness, tasks, an event loop and a network, either real or simulated.
 ///
-/// Nothing else of the client, and nothing of the recipes, asks for the time, sleeps, draws numbers or starts a task that
-/// outlives its caller. So all of it runs in the simulator as it ships; `Tests/Rules/TidyTests` keeps it so.
+/// The client and the recipes use only this protocol to read the time, sleep, draw random numbers or choose where a
+/// detached task runs. The simulator can therefore run the shipped code unchanged. `Tests/Rules/TidyTests` enforces
+/// this rule.
 package protocol ClientRuntime: AnyObject, Sendable {
     // MARK: On any thread
 
-    /// A clock that only goes forward, also while the machine sleeps.
+    /// The current time on a monotonic clock that keeps running while the host is suspended.
     var now: Instant { get }
-    /// The clock of pings and of the hold window, and of the moments on the loop. The same as ``now``, unless a test skips time
-    /// in which the session would have been kept alive.
+    /// The current time for pings, session expiry and event loop timers. It equals ``now``, except that it leaves out
+    /// time which a test has skipped while the session would have been kept alive.
     var sessionNow: Instant { get }
-    /// The time of day, which may be set.
+    /// The wall-clock time, which can jump when the system clock is set.
     var wallTime: WallTime { get }
     func random() -> UInt64
-    /// Returns when the clock has come to a moment; throws only if the task is cancelled before.
+    /// Sleeps until ``now`` reaches `moment`. Throws only if the task is cancelled first.
     func sleep(until moment: Instant) async throws(CancellationError)
-    /// Where tasks run that outlive their caller; `nil` for the system's threads. Others inherit it.
+    /// The executor for detached tasks, or `nil` for Swift's default executor. Child tasks inherit it.
     var executor: (any TaskExecutor)? { get }
-    /// Runs something on the loop, in the order of the calls.
+    /// Schedules `work` on the event loop. Work runs in the order of submission.
     func submit(_ work: @escaping @Sendable () -> Void)
 
     // MARK: On the loop
 
-    /// The time when the loop last looked.
+    /// The time that the event loop has cached for its current iteration.
     var turn: Instant { get }
-    /// Finds the addresses of a host; ``SessionDriver/resolved(_:addresses:)`` or
-    /// ``SessionDriver/resolutionFailed(_:reason:)`` follows.
+    /// Resolves a host name, then calls ``SessionDriver/resolved(_:addresses:)`` or
+    /// ``SessionDriver/resolutionFailed(_:reason:)``.
     func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver)
-    /// Connects to one of the addresses found; ``SessionDriver/opened(_:_:)`` or ``SessionDriver/lost(_:_:)`` follows.
+    /// Connects to the resolved address with this index, then calls ``SessionDriver/opened(_:_:)`` or
+    /// ``SessionDriver/lost(_:_:)``.
     func connect(_ link: UInt32, address: Int, for driver: SessionDriver)
-    /// Ends a connection, or the attempt to get it.
+    /// Closes a connection, or cancels the attempt to open it.
     func disconnect(_ link: UInt32)
-    /// Asks a host whether it has a quorum; ``SessionDriver/probed(_:hasQuorum:)`` follows.
+    /// Asks a host whether it has a quorum, then calls ``SessionDriver/probed(_:hasQuorum:)``.
     func probe(_ host: HostAddress, for driver: SessionDriver)
-    /// See ``SessionAction/check(id:_:)``; ``SessionDriver/checked(_:)`` follows if there is an answer.
+    /// Checks whether a server is responsive, and calls ``SessionDriver/checked(_:)`` if it is; see
+    /// ``SessionAction/check(id:_:)``.
     func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver)
-    /// Has ``SessionDriver/becameWritable()`` called when the connection takes bytes again.
+    /// Arranges a call of ``SessionDriver/becameWritable()`` when the connection accepts more bytes.
     func awaitWritable()
-    /// Has ``SessionDriver/timerFired()`` called at a moment, or earlier if an earlier call has asked for that.
+    /// Arranges a call of ``SessionDriver/timerFired()`` at `moment`, unless an earlier call is already scheduled.
     func wake(_ driver: SessionDriver, at moment: Instant)
-    /// The session is over: there is nothing more to wait for.
+    /// Cancels all timers and probes, because the session has ended.
     func stop()
 }
 
 /// An open connection, to which any thread may send.
 package protocol ClientConnection: AnyObject, Sendable {
-    /// Takes as many bytes as there is room for.
+    /// Writes as many bytes from `offset` onwards as the connection accepts without blocking.
     func send(_ bytes: [UInt8], from offset: Int) -> TransferResult
 }
 
@@ -61,7 +64,7 @@ extension ClientRuntime {
     }
 }
 
-/// The chance of a runtime, as the standard library wants it.
+/// Adapts a runtime's source of randomness to the standard library's `RandomNumberGenerator`.
 package struct RuntimeRandom: RandomNumberGenerator {
     private let runtime: any ClientRuntime
 

@@ -3,7 +3,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// One attempt to reach a server, on the loop: the connection and, if the client uses TLS, its handshake.
+/// One attempt to connect to a server, including the TLS handshake if the client uses TLS. It runs on the event loop.
 final class Dial {
     enum Outcome {
         case open(Socket, TLSEngine?)
@@ -13,9 +13,10 @@ final class Dial {
     private var connector: Connector?
     private var handshake: TLSHandshake?
 
-    /// `completion` is called once, never from within the initialiser, unless the attempt is cancelled.
+    /// Starts the attempt. Unless it is cancelled, `completion` is called exactly once, after the initialiser has
+    /// returned.
     ///
-    /// - Parameter host: as the user has named it: the certificate must be for that.
+    /// - Parameter host: the host name from the connect string, which the server's certificate must match.
     init(
         on loop: EventLoop, to address: SocketAddress, host: String, tls: TLSSource?, timeoutMilliseconds: Int64,
         _ completion: @escaping (Outcome) -> Void

@@ -2,20 +2,21 @@ import ConclaveIdentity
 import ConclaveKerberos
 import Synchronization
 
-/// A session's logins by Kerberos: a new one on each connection.
+/// Performs a session's Kerberos logins, starting a new exchange on each connection.
 final class KerberosLogin: Sendable {
     private let service: String
     private let keytab: String?
-    /// Steps pile up only while the one before waits for a ticket.
+    /// A short queue is enough, because steps accumulate only while an earlier step is waiting for a ticket.
     private let worker = KerberosWorker(limit: 2)
     private let current = Mutex<(link: UInt32, conversation: KerberosConversation)?>(nil)
 
-    /// The credentials that have logged in before, in any session of this process. When they get no ticket that is an outage, and
-    /// no mistake of the program: of a KDC that is away the library often says only that the old ticket has expired.
+    /// The credentials that have logged in successfully in this process. If one of them later gets no ticket, the
+    /// failure is treated as an outage instead of a configuration error. When the KDC is unreachable, the Kerberos
+    /// library often reports only that the old ticket has expired.
     private static let proven = Mutex<Set<[String?]>>([])
     private static let provenLimit = 1_024
 
-    /// - Parameter credential: its secret is `SERVICE` or `SERVICE:KEYTAB`.
+    /// Creates a login from a credential whose secret has the form `SERVICE` or `SERVICE:KEYTAB`.
     init(_ credential: Credential) {
         let parts = String(decoding: credential.secret, as: UTF8.self).split(
             separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
@@ -23,7 +24,7 @@ final class KerberosLogin: Sendable {
         keytab = parts.dropFirst().first.map(String.init)
     }
 
-    /// `completion` is called on any thread.
+    /// Processes the server's next token on a worker thread. `completion` may be called on any thread.
     func step(_ token: [UInt8], link: UInt32, host: String, _ completion: @escaping @Sendable (KerberosStep) -> Void) {
         let conversation = current.withLock { current in
             if let current, current.link == link { return current.conversation }

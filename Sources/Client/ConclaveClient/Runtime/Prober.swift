@@ -3,12 +3,13 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Asks one server with the word `isro` whether it has a quorum, on the loop. One that does not allow the word answers, too.
+/// Sends the four-letter word `isro` to ask one server whether it has a quorum. A server that disallows the word still
+/// replies, which shows that it is running. The prober runs on the event loop.
 final class Prober: ConnectionDelegate {
     enum Outcome {
-        /// No connection, or no answer in time.
+        /// The connection failed, or the server did not reply in time.
         case silent
-        /// The connection was accepted, and closed without a word.
+        /// The server accepted the connection and closed it without replying.
         case closed
         case answered(hasQuorum: Bool)
     }
@@ -22,7 +23,8 @@ final class Prober: ConnectionDelegate {
     private var isClosed = false
     private let timeoutMilliseconds: Int64
 
-    /// `completion` is called once, on the loop, never from within the initialiser, unless the prober is cancelled.
+    /// Starts the probe. Unless it is cancelled, `completion` is called exactly once on the event loop, after the
+    /// initialiser has returned.
     init(
         loop: EventLoop, address: SocketAddress, host: String, tls: TLSSource?, timeoutMilliseconds: Int64 = 1_000,
         _ completion: @escaping (Outcome) -> Void

@@ -2,28 +2,29 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The file of ``ZooKeeperClient/Options/sessionFile``, locked: keeps the ticket of the present session, and ends the session
-/// that a dead process has left in it.
+/// The locked file named by ``ZooKeeperClient/Options/sessionFile``. It stores the current session's id and password,
+/// so that a restarted process can close the session that its dead predecessor left behind.
 ///
-/// A client keeps the lock for as long as it may use a session that it has recorded. So whoever gets the lock knows that nobody
-/// uses the recorded session, if the record was written to this very file since the system started. No sync is needed for that.
+/// A client holds the file lock for as long as it may use the recorded session. Acquiring the lock therefore proves
+/// that the session is unused, provided that the record was written to this same file since the last boot. Records from
+/// before a reboot are ignored, so no fsync is needed.
 package final class SessionFile: Sendable {
     private struct State {
-        /// `nil` once it is released.
+        /// The open file, or `nil` after ``release()``.
         var file: LockedFile?
-        /// The last session of this client.
+        /// The id of the session that this client recorded most recently.
         var recorded = SessionID.none
         var ending: Task<Void, Never>?
     }
 
-    /// The session of the client that had the file before and did not close.
+    /// The session of the file's previous owner, if that client exited without closing it.
     package let predecessor: SessionTicket?
     private let origin: [UInt8]
     private let state: Mutex<State>
 
-    /// Locks and reads the file, and makes it if there is none.
+    /// Locks and reads the file, creating it if necessary.
     ///
-    /// - Parameter boot: without it no record is believed.
+    /// - Parameter boot: the id of the current system boot. If it is `nil`, any existing record is ignored.
     /// - Throws: `badArguments`, with the path and the reason.
     package init(_ path: String, servers: String, boot: [UInt8]? = LockedFile.bootID) throws(ZooKeeperError) {
         let file = try Self.lock(path)
@@ -47,7 +48,7 @@ package final class SessionFile: Sendable {
 
     deinit { release() }
 
-    /// Begins to end the ``predecessor``, unless the client goes on with that session. Does not wait.
+    /// Starts closing the ``predecessor`` session in the background, unless this client is resuming that session.
     func endPredecessor(through access: SessionAccess, resumed: SessionTicket?) {
         guard let predecessor, predecessor.session != resumed?.session else { return }
         state.withLock { $0.ending = Task.detached { await access.end(predecessor) } }
@@ -58,16 +59,16 @@ package final class SessionFile: Sendable {
         state.withLock { state in
             guard ticket.session != .none, ticket.session != state.recorded else { return }
             state.recorded = ticket.session
-            // A full disk must not stop the client. Without a record its session ends by its timeout.
+            // A full disk must not stop the client. Without a record, a crashed client's session simply times out.
             try? state.file?.replace(with: SessionRecord(origin: origin, ticket: ticket).bytes)
         }
     }
 
-    /// Empties the file and lets go of it, after the client's last session. A client that never had one leaves the predecessor to
-    /// the next. May be called repeatedly.
+    /// Empties and unlocks the file after the client's last session. If the client never had a session, the
+    /// predecessor's record is kept for the next client. May be called repeatedly.
     package func release() {
         state.withLock { state -> Task<Void, Never>? in
-            // A ticket that stays is that of a session which is over.
+            // A failure to empty the file is harmless, because the recorded session has already ended.
             if state.recorded != .none { try? state.file?.replace(with: []) }
             state.file.take()?.close()
             return state.recorded == .none ? state.ending : nil

@@ -1,10 +1,10 @@
 import ConclaveSystem
 import ConclaveTransport
 
-/// A connected socket that is closed when nobody uses it any more.
+/// A connected socket that is closed when its last reference is released.
 ///
-/// A task may be sending while the loop gives the connection up. Closing then would free the descriptor's number for
-/// another file under the sender's hands; so the last reference closes.
+/// A task may be sending while the event loop drops the connection. Closing the socket at that point could let another
+/// file reuse the descriptor while the task is still writing to it.
 final class SharedSocket: ClientConnection {
     let socket: Socket
     let tls: SecureStream?

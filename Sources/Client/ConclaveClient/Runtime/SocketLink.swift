@@ -4,17 +4,18 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// One open connection of a session, on the loop.
+/// Handles the readiness events of one open connection on the event loop.
 final class SocketLink: ReadinessHandler {
     let number: UInt32
     let shared: SharedSocket
     var token: WatchToken?
-    /// Whether the server has said anything inside of TLS.
+    /// Whether the server has sent application data over TLS, which shows that it has accepted the client's
+    /// certificate.
     private var isAccepted = false
     private let runtime: SystemRuntime
     private let driver: SessionDriver
 
-    /// So many reads before others have their turn.
+    /// The maximum number of reads per readiness event, so that other connections are not starved.
     private static let readsPerTurn = 8
 
     init(_ number: UInt32, _ socket: SharedSocket, runtime: SystemRuntime, driver: SessionDriver) {
@@ -43,7 +44,7 @@ final class SocketLink: ReadinessHandler {
         }
     }
 
-    /// A read that brought less emptied the socket.
+    /// A read that returns fewer bytes than this has drained the socket.
     private static let fullRead = 64 << 10
 
     private func decrypt(_ records: Span<UInt8>, _ tls: SecureStream) {
@@ -60,7 +61,8 @@ final class SocketLink: ReadinessHandler {
     }
 
     private func lost(_ reason: String) {
-        // In TLS 1.3 a server judges the client's certificate when the client's handshake is over. There may be a newer one.
+        // In TLS 1.3, the server checks the client's certificate after the client has finished its handshake. An early
+        // close may therefore be a rejection, so reload the files in case the certificate has been renewed.
         if !isAccepted { driver.tls?.refreshAside() }
         runtime.disconnect(number)
         driver.lost(number, reason)

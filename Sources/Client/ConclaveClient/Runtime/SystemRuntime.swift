@@ -3,22 +3,23 @@ import ConclaveSession
 import ConclaveSystem
 import ConclaveTransport
 
-/// The system's clocks, chance and tasks, and one session's connections on a loop.
+/// The production runtime of one session, with the system's clocks, randomness, tasks and sockets.
 package final class SystemRuntime: ClientRuntime {
     let loop: EventLoop
-    // SAFETY: Only the methods under "On the loop" use it. The resolver's callbacks go back to the loop before they do.
+    // SAFETY: This property is used only on the event loop. The resolver's callbacks switch to the loop before they use
+    // it.
     nonisolated(unsafe) private let lines = Lines()
 
     private final class Lines {
-        /// What the last resolution found.
+        /// The addresses from the most recent name lookup.
         var addresses: [SocketAddress] = []
         var host = ""
         var connector: (link: UInt32, connector: Dial)?
         var link: SocketLink?
-        /// Of the last connection.
+        /// The address and host name of the most recent connection attempt.
         var present: (address: SocketAddress, host: String)?
         var prober: Prober?
-        /// Checks that are under way, by a number of their own; `nil` once the session is over.
+        /// The responsiveness checks in progress, keyed by a local counter. It is `nil` once the session has ended.
         var checks: [Int: Prober]? = [:]
         var checkCount = 0
         var timer: TimerToken?
@@ -27,10 +28,10 @@ package final class SystemRuntime: ClientRuntime {
 
     init(loop: EventLoop) { self.loop = loop }
 
-    /// On the loop that all clients of the process share.
+    /// Creates a runtime on the event loop that all clients in the process share.
     package convenience init() throws(ZooKeeperError) { self.init(loop: try ClientLoop.shared()) }
 
-    /// One for another session, on the same loop.
+    /// Returns a new runtime for another session on the same event loop.
     package func sibling() -> SystemRuntime { SystemRuntime(loop: loop) }
 
     // MARK: On any thread
@@ -43,12 +44,13 @@ package final class SystemRuntime: ClientRuntime {
         return random.next()
     }
 
-    /// Bytes that nobody can guess, which a simulator's chance is not.
+    /// Returns 32 cryptographically random bytes. Secrets must not come from `random()`, which is predictable in a
+    /// simulator.
     static func secret() -> [UInt8] { SystemRandom.bytes(32) }
 
     package func sleep(until moment: Instant) async throws(CancellationError) {
         do {
-            // The clock of both counts the time the machine sleeps.
+            // Use the continuous clock because, like `now`, it keeps running while the host is suspended.
             try await Task.sleep(for: moment.duration(since: now), clock: .continuous)
         } catch {
             throw CancellationError()
@@ -68,7 +70,7 @@ package final class SystemRuntime: ClientRuntime {
             self.loop.submit {
                 switch result {
                 case .success(let addresses):
-                    // An answer that comes too late must not replace the list in use.
+                    // The result of an outdated lookup must not replace the address list that is in use.
                     if driver.isResolving(attempt) { (self.lines.addresses, self.lines.host) = (addresses, host.host) }
                     driver.resolved(attempt, addresses: addresses.count)
                 case .failure(let failure): driver.resolutionFailed(attempt, reason: failure.description)
@@ -78,7 +80,7 @@ package final class SystemRuntime: ClientRuntime {
     }
 
     package func connect(_ link: UInt32, address: Int, for driver: SessionDriver) {
-        // The machine has its own, shorter deadline.
+        // The timeout here is generous, because the session machine enforces its own, shorter deadline.
         let connector = Dial(
             on: loop, to: lines.addresses[address], host: lines.host, tls: driver.tls, timeoutMilliseconds: 60_000
         ) { [self] result in
@@ -136,7 +138,7 @@ package final class SystemRuntime: ClientRuntime {
         guard let (present, name) = lines.present else { return }
         guard let host else { return check(id, present, name, countsClose: true, for: driver) }
         Resolver.resolveAside(host: host.host, port: host.port) { result in
-            // A name that leads nowhere is a server that does not answer.
+            // Treat a name that cannot be resolved like a server that does not respond.
             let others = ((try? result.get()) ?? []).filter { $0 != present }.prefix(Self.checkedAddresses)
             self.loop.submit {
                 for address in others { self.check(id, address, host.host, countsClose: false, for: driver) }
@@ -146,7 +148,10 @@ package final class SystemRuntime: ClientRuntime {
 
     private static let checkedAddresses = 4
 
-    /// - Parameter countsClose: a proxy closes for a server that is gone, and a server that runs when it has too many connections.
+    /// Probes one address, and notifies the driver if the server responds.
+    ///
+    /// - Parameter countsClose: whether closing the connection counts as a response. A close is ambiguous: it can come
+    ///   from a proxy whose server is down, or from a running server that has too many connections.
     private func check(
         _ id: UInt32, _ address: SocketAddress, _ host: String, countsClose: Bool, for driver: SessionDriver
     ) {
@@ -172,7 +177,7 @@ package final class SystemRuntime: ClientRuntime {
     }
 
     package func wake(_ driver: SessionDriver, at moment: Instant) {
-        // A timer that comes too early costs one look.
+        // Keep an earlier timer. Firing too early is harmless, because the driver then just sets the timer again.
         guard moment < lines.timerAt else { return }
         if let timer = lines.timer { loop.cancel(timer) }
         lines.timerAt = moment

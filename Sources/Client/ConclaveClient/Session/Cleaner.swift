@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Finishes in the background what a cancelled or failed call has left undone (S7).
+/// Runs background cleanup for calls that were cancelled or have failed, such as deleting an abandoned lock node.
 ///
 /// Work runs in detached tasks, so the caller's cancellation does not reach it. It is repeated after a lost connection
 /// or a throttled request, until it is done or the session is over. The tasks keep the client alive, so a client that
@@ -13,7 +13,7 @@ import Synchronization
 package struct Cleaner: Sendable {
     package typealias Work = @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
 
-    /// The ``RecipeEvent/recipe`` in the report of a repair that has failed.
+    /// The value of ``RecipeEvent/recipe`` in the event that reports a failed repair.
     package static let recipeName = "cleanup"
     private static let pauseAfterThrottling = Duration.milliseconds(100)
 
@@ -25,16 +25,17 @@ package struct Cleaner: Sendable {
     @discardableResult
     package func start(_ work: @escaping Work) -> Task<Void, Never> { run(work, for: nil) }
 
-    /// Starts work on persistent nodes. Closing the client waits for it, and the instruments hear of a failure.
+    /// Starts cleanup work on persistent nodes. Closing the client waits for the work, and a failure is reported to the
+    /// instruments.
     ///
-    /// - Parameter action: completes the sentence "may have failed to …" in that report.
+    /// - Parameter action: describes the work, completing the sentence "may have failed to …" in the report.
     /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
     @discardableResult
     package func repair(_ action: String, at path: String, _ work: @escaping Work) -> Task<Void, Never> {
         run(work, for: client.repairs.begin(action, at: path).repair)
     }
 
-    /// Starts work that ends a repair which is already registered, if one is given.
+    /// Starts work in the background. If an already registered `repair` is given, it is ended when the work finishes.
     @discardableResult
     package func run(_ work: @escaping Work, for repair: PendingRepairs.Repair?) -> Task<Void, Never> {
         client.cleanups.began()
@@ -47,15 +48,15 @@ package struct Cleaner: Sendable {
         }
     }
 
-    /// Whether the same work can succeed later in this session.
+    /// Returns whether work that failed with this error can succeed later in the same session.
     package static func retries(after error: ZooKeeperError) -> Bool {
         error.code.isWorthReconnecting || error.code == .throttled
     }
 
-    /// How many pieces of work are not done yet.
+    /// The number of unfinished cleanup tasks.
     package var runningCount: Int { client.cleanups.runningCount }
 
-    /// Returns when nothing is left to clean; tests wait for it instead of for time to pass.
+    /// Waits until all cleanup has finished. Tests call this instead of sleeping.
     package func waitUntilIdle() async { await client.cleanups.waitUntilNone() }
 
     /// Waits for the repairs before the session is closed, and reports those that are unfinished.
@@ -65,7 +66,7 @@ package struct Cleaner: Sendable {
         }
     }
 
-    /// - Returns: the error that has ended the retries; `nil` if the work is done.
+    /// Retries the work after transient errors. Returns `nil` on success, or the error that ended the retries.
     private func retry(_ work: Work, after first: ZooKeeperError) async -> ZooKeeperError? {
         var failure: ZooKeeperError? = first
         while let last = failure, Self.retries(after: last) {
@@ -97,18 +98,18 @@ package struct Cleaner: Sendable {
     }
 
     private func report(_ repair: PendingRepairs.Repair, because reason: String) {
-        // A request of the repair may have been carried out although its answer has not come.
+        // The text says "may", because the server may have executed a request whose reply never arrived.
         let text = "may have failed to \(repair.action): \(reason)"
         client.tell(RecipeEvent(.failed, of: Self.recipeName, at: repair.path, reason: text))
     }
 }
 
 extension ZooKeeperClient {
-    /// Removes what was given up while this session lasts.
+    /// The runner for this session's background cleanup.
     package var cleaner: Cleaner { Cleaner(client: self) }
 }
 
-/// How much a session's ``Cleaner`` has to do.
+/// Counts the running tasks of a session's ``Cleaner``.
 package final class CleanupCounter: Sendable {
     private struct State {
         var running = 0

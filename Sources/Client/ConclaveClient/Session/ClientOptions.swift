@@ -4,95 +4,103 @@ import ConclaveSession
 import ConclaveWire
 
 extension ZooKeeperClient {
-    /// How a client behaves. The defaults suit a service near its servers.
+    /// The settings of a client. The defaults suit a service with a low-latency network to its servers.
     public struct Options: Sendable {
-        /// The servers end the session after this much silence. They may choose another value, see
-        /// ``ZooKeeperClient/sessionTimeout``. Default 10 s.
+        /// How long the servers keep the session without hearing from the client. They may grant a different value; see
+        /// ``ZooKeeperClient/sessionTimeout``. The default is 10 s.
         public var sessionTimeout: Duration = .seconds(10)
         /// How long ``ZooKeeperClient/connect(to:options:)`` looks for a server, and for how long recipes repeat a
         /// read or a heartbeat whose connection was lost. Default 15 s.
         public var connectTimeout: Duration = .seconds(15)
-        /// Proven on every connection before anything else is asked.
+        /// The credentials that the client presents on every connection, before any other request.
         public var credentials: [Credential] = []
-        /// Encrypts every connection. Default: none is.
+        /// The TLS settings for all connections. By default, connections are not encrypted.
         public var tls: TLS?
-        /// Who may do what with the nodes that are made without an access control list. Default (`nil`): whoever made them,
-        /// and nobody else, as soon as the session has an identity by a certificate, ``credentials`` or
-        /// ``ZooKeeperClient/authenticate(_:)``; before that everybody everything.
+        /// The access control list for nodes that are created without one. With the default, `nil`, only the creator
+        /// has access once the session has an identity from a certificate, ``credentials`` or
+        /// ``ZooKeeperClient/authenticate(_:)``. Without an identity, nodes are open to everyone.
         ///
-        /// Recipes make their nodes so. Clients of different identities that use the same recipe need a list that names
-        /// both, or `.open`.
+        /// Recipes create their nodes with this list. Clients with different identities that share a recipe need a list
+        /// that names all of them, or `.open`.
         public var defaultACL: [ACL]?
-        /// Whether to accept a read-only server, one that has lost its quorum. Default no.
+        /// Whether to accept a server that has lost its quorum and serves only reads. The default is `false`.
         public var allowsReadOnly = false
-        /// Safety margin: the client stops trusting its session this long before the servers could end it. Default: a
-        /// twentieth of the session's timeout, at least 10 ms, and more where the server makes it necessary.
+        /// A safety margin: the client stops trusting its session this long before the servers could expire it. The
+        /// default is a twentieth of the session timeout, at least 10 ms, plus an allowance for Apache ZooKeeper's
+        /// servers.
         ///
-        /// Conclave's servers answer a ping or a write only when their leader has heard of the session, and say so when
-        /// asked. An Apache ZooKeeper follower tells its leader later, every half tick. On a server that does not say so, an
-        /// answered ping or write therefore counts only when one is answered that was sent half a tick later. That costs up
-        /// to a third of the timeout and half a tick, and after a pause of the client as much as the pause.
+        /// Conclave's servers answer a ping or write only after the leader has learned of it, and they confirm this to
+        /// the client. An Apache follower informs its leader later, every half tick. Without the confirmation, a reply
+        /// therefore counts only once the server has answered another ping or write that was sent half a tick later.
+        /// This allowance is up to a third of the timeout plus half a tick. After the client has paused, it is as long
+        /// as the pause.
         ///
-        /// Servers do not tell their tick. It is taken to be half the timeout, since servers grant no less than two ticks by
-        /// default, but not more than 4 s, twice the default.
+        /// Servers do not reveal their tick time. The client assumes half the session timeout, because servers grant at
+        /// least two ticks by default, but no more than 4 s, which is twice the default tick.
         ///
-        /// With a margin of yours every answered ping or write counts at once. For Apache's servers choose at least a third
-        /// of the timeout and half a tick.
+        /// If you set a margin, every answered ping or write counts immediately. For Apache's servers, choose at least
+        /// a third of the timeout plus half a tick.
         ///
-        /// No margin covers an Apache follower that is cut off from its leader: it answers for up to `syncLimit` ticks more,
-        /// with the defaults as long as a session lasts. Use fencing tokens.
+        /// No margin covers an Apache follower that is partitioned from its leader. It keeps replying for up to
+        /// `syncLimit` ticks, which by default is a whole session timeout. Use fencing tokens to guard against this.
         public var holdMargin: Duration?
-        /// See `SessionOptions.pingsOften`.
+        /// Whether to ping after a tenth of the session timeout; see `SessionOptions.pingsOften`.
         package var pingsOften = false
-        /// The longest request that is sent, as the servers' `jute.maxbuffer`; at most 1 GiB. Default 1,048,575 bytes.
+        /// The maximum size of a request, corresponding to the servers' `jute.maxbuffer`. The default is 1,048,575
+        /// bytes, and the maximum is 1 GiB.
         ///
-        /// A longer one throws `badArguments` with both numbers, as does one that is too long for the server. Nothing else on
-        /// the connection suffers.
+        /// A request that exceeds this limit or the server's limit throws `badArguments`, stating the size and the
+        /// limit. Other requests on the connection are not affected.
         public var maximumFrameBytes: Int = Limits.clientRequest.value
-        /// The longest answer that is taken, since servers limit what they are sent and not what they answer. Default 1 GiB.
+        /// The maximum size of a reply. This is a separate limit because `jute.maxbuffer` restricts only requests. The
+        /// default is 1 GiB.
         ///
-        /// Bytes cost memory when they arrive, not before, and are given back. The request for a longer answer throws
-        /// `badArguments` with both numbers; nothing else on the connection suffers. At least 65,536; counts as four times
-        /// ``maximumFrameBytes`` if it is less than that, so that the answer to a write is never refused.
+        /// Memory is allocated as the bytes arrive, and freed afterwards. A request with a larger reply throws
+        /// `badArguments`, stating the size and the limit, and other requests are not affected. The value must be at
+        /// least 65,536. It is raised to four times ``maximumFrameBytes`` if necessary, so that the reply to a write
+        /// always fits.
         public var maximumAnswerBytes: Int = Limits.clientAnswer.value
-        /// What the unread events of one ``PersistentWatch`` may take, each its path and 96 bytes; a watch whose reader is
-        /// further behind ends with `throttled`. Default 64 MiB, some 500,000 events.
+        /// The memory limit for the unread events of one ``PersistentWatch``. Each event counts as its path length plus
+        /// 96 bytes. A watch that exceeds the limit ends with `throttled`. The default is 64 MiB, or about 500,000
+        /// events.
         public var maximumUnreadEventBytes: Int = Limits.clientUnreadEvents.value
-        /// After so long without an answer a request fails with `requestTimeout` and the connection is given up, so
-        /// that everything else on it fails too. Default: none; the session's own rules notice a dead server.
+        /// How long a request may wait for its reply before it fails with `requestTimeout`. The client then drops the
+        /// connection, so other in-flight requests fail too. By default there is no limit, and pings detect a dead
+        /// server.
         public var requestTimeout: Duration?
-        /// Calls that may be waiting together; more fail with `throttled`. Default 100,000.
+        /// The maximum number of pending calls. Further calls fail with `throttled`. The default is 100,000.
         public var maximumPendingRequests: Int = Limits.clientRequests.value
-        /// A session to go on with instead of a new one.
+        /// An existing session to resume instead of creating a new one.
         public var resume: SessionTicket?
-        /// The path of a file by which a restarted process ends the session of its dead predecessor at once, so that its locks are
-        /// free before the session's timeout. Default: none.
+        /// The path of a file that lets a restarted process close its dead predecessor's session immediately, which
+        /// frees that session's locks without waiting for the timeout. By default no file is used.
         ///
-        /// The client makes the file (mode 0600) in a directory that exists, locks it until it is closed or dropped, and keeps the
-        /// ticket of its present session in it. The next client that gets the lock ends that session in the background; if it
-        /// cannot, the session expires as usual. Lock delays apply. Nothing is ended if the file is a copy or damaged, or was written
-        /// before the machine started or for other servers.
+        /// The directory must exist. The client creates the file with mode 0600, stores its current session ticket
+        /// there, and keeps the file locked until the client is closed or released. The next client to lock the file
+        /// closes the recorded session in the background. If that fails, the session expires as usual. Lock delays
+        /// still apply. The record is ignored if the file is a copy, is corrupt, predates the last boot, or was written
+        /// for other servers.
         ///
-        /// Give each client a file of its own, on a local file system. Do not use it if the session's work goes on in other
-        /// processes: the lock proves only the death of this one.
+        /// Give each client its own file, on a local file system. Do not use this option if other processes do work on
+        /// behalf of the session, because the file lock proves only that this process has died.
         ///
-        /// Making the client throws `badArguments` with the path if a living client has the file, also a paused one, and for a
-        /// symbolic link, a file of another user or a file with other content.
+        /// Creating the client throws `badArguments` with the path if a live client, even a paused one, has locked the
+        /// file. It also throws for a symbolic link, another user's file, or a file with unrelated content.
         public var sessionFile: String?
-        /// Hears what the client does, for logs, metrics and traces; several are one as ``JoinedInstruments``. Default: nobody
-        /// does, and it costs nothing.
+        /// The hooks for logs, metrics and traces. Use ``JoinedInstruments`` to combine several. The default is `nil`,
+        /// which has no overhead.
         public var instruments: (any ClientInstruments)?
 
-        /// The defaults.
+        /// Creates options with the default values.
         public init() {}
 
-        /// The defaults with another timeout or credentials.
+        /// Creates options with the given session timeout and credentials, and defaults for everything else.
         public init(sessionTimeout: Duration, credentials: [Credential] = []) {
             self.sessionTimeout = sessionTimeout
             self.credentials = credentials
         }
 
-        /// Everything but TLS and ``sessionFile``; what is left out has its default. Each parameter is the property of the same name.
+        /// Creates options without TLS or a ``sessionFile``. Each parameter sets the property of the same name.
         public init(
             sessionTimeout: Duration = .seconds(10),
             connectTimeout: Duration = .seconds(15),
@@ -123,7 +131,7 @@ extension ZooKeeperClient {
             self.instruments = instruments
         }
 
-        /// The same with TLS.
+        /// Creates options with TLS settings. Each parameter sets the property of the same name.
         public init(
             tls: TLS?,
             sessionTimeout: Duration = .seconds(10),

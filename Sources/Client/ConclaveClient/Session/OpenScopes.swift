@@ -2,14 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The bodies that work under something that a session owns, such as a lock. Closing the session frees that for others, so it
-/// comes after them.
+/// Tracks the closures (scopes) that run while the session holds a resource, such as the body of `withLock`. Closing
+/// the session releases those resources to other clients, so it first waits for these closures to end.
 package final class OpenScopes: Sendable {
-    /// One of them.
+    /// The registration of one open scope.
     package final class Ticket: Sendable {
         fileprivate let number: UInt64
         fileprivate let scopes: OpenScopes
-        /// The scope around it.
+        /// The enclosing scope, if scopes are nested.
         fileprivate let outer: Ticket?
 
         fileprivate init(_ number: UInt64, of scopes: OpenScopes) {
@@ -20,31 +20,31 @@ package final class OpenScopes: Sendable {
 
         @TaskLocal fileprivate static var innermost: Ticket?
 
-        /// Runs the body; if it closes the session itself, it is not waited for.
+        /// Runs `body` inside this scope. If `body` closes the session itself, the close does not wait for `body`.
         package func run<R>(_ body: () async throws -> R) async rethrows -> R {
             try await Self.$innermost.bind(self, during: body)
         }
 
-        /// The scope has ended.
+        /// Marks the scope as ended.
         package func leave() { scopes.leave(number) }
     }
 
     private struct State {
-        /// What cancels each body.
+        /// For each open scope, the signal that cancels its body.
         var open: [UInt64: OneShot<Void>] = [:]
         var lastNumber: UInt64 = 0
-        /// Once the session is closing: fired when all have left.
+        /// This signal is created when the session starts closing, and fires when all scopes have ended.
         var drained: OneShot<Void>?
     }
 
     private let state = Mutex(State())
 
-    /// Whether the session is being closed: nothing new is to be taken.
+    /// Whether the session is closing, in which case no new lock or other resource may be acquired.
     package var isClosing: Bool { state.withLock { $0.drained != nil } }
 
-    /// Opens a scope; `nil` if the session is being closed.
+    /// Opens a scope, or returns `nil` if the session is closing.
     ///
-    /// - Parameter interruption: is fired when the body is to be cancelled.
+    /// - Parameter interruption: the signal to fire when the scope's body must be cancelled.
     package func enter(_ interruption: OneShot<Void>) -> Ticket? {
         state.withLock { state -> UInt64? in
             guard state.drained == nil else { return nil }
@@ -61,23 +61,26 @@ package final class OpenScopes: Sendable {
         }?.fire(())
     }
 
-    /// Interrupts all bodies, and returns when they have ended or the time is over. Not reached by cancellation.
+    /// Cancels the bodies of all scopes, and waits until they have ended or `limit` has passed. Cancelling the caller
+    /// does not end the wait.
     func drain(within limit: Duration, on runtime: any ClientRuntime) async {
         let (drained, open) = state.withLock { state in
             let drained = state.drained ?? OneShot()
             state.drained = drained
-            // In their order, so that a simulated program always goes the same way.
+            // Sort the scopes by age to keep simulations deterministic.
             return (drained, state.open.sorted { $0.key < $1.key }.map(\.value))
         }
         if open.isEmpty { drained.fire(()) }
         guard drained.value == nil else { return }
         for interruption in open { interruption.fire(()) }
         let timer = Task.detached(executorPreference: runtime.executor) {
-            // Throws only when cancelled, because all have left.
+            // The sleep throws only when the timer is cancelled, after all scopes have ended.
             try? await runtime.sleep(for: limit)
             drained.fire(())
         }
-        // A task that is cancelled with a body is that body, or one that it waits for. Other tasks that it has started are not.
+        // If cancelling the bodies also cancels this task, then this task is a body or a child task of a body. Stop
+        // waiting for its enclosing scopes, which would deadlock. An unstructured task started by a body is not
+        // cancelled, and does wait.
         if let innermost = Ticket.innermost, (try? await drained.wait()) == nil {
             for ticket in sequence(first: innermost, next: \.outer) where ticket.scopes === self { ticket.leave() }
         }

@@ -1,12 +1,13 @@
 import ConclaveSystem
 import Synchronization
 
-/// The repairs of persistent nodes that a session still owes. Closing the client waits for them.
+/// Tracks a session's unfinished repairs, which are background cleanups of persistent nodes. Closing the client waits
+/// for them.
 package final class PendingRepairs: Sendable {
     /// One repair, such as putting back the item of a cancelled `take`.
     package struct Repair: Sendable {
         fileprivate let number: UInt64
-        /// Completes the sentence "could not …" in a report.
+        /// Describes the repair, completing the sentence "may have failed to …" in a failure report.
         let action: String
         let path: String
     }
@@ -24,7 +25,7 @@ package final class PendingRepairs: Sendable {
 
     /// Registers a repair.
     ///
-    /// - Returns: also whether the client is already closing, in which case it does not wait for this repair.
+    /// - Returns: the repair, and whether the client is already closing and will therefore not wait for it.
     package func begin(_ action: String, at path: String) -> (repair: Repair, isTooLate: Bool) {
         state.withLock { state in
             state.lastNumber += 1

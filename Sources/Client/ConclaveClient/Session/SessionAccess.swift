@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// What it takes, beside its ticket, to reach a session from another client.
+/// The servers and options that another client needs, in addition to a session's ticket, to connect to that session.
 package struct SessionAccess: Sendable {
     package let servers: String
-    /// Only the timeouts, the credentials and TLS differ from the defaults.
+    /// The original client's timeouts, credentials and TLS settings. All other options have their defaults.
     package let options: ZooKeeperClient.Options
 
     package init(servers: String, options: ZooKeeperClient.Options) {
@@ -13,13 +13,14 @@ package struct SessionAccess: Sendable {
             credentials: options.credentials)
     }
 
-    /// Closes a session whose client is dead. For recipes that is the same as an expiry: nothing is released, so lock delays apply.
+    /// Closes the session of a dead client. Recipes treat this like an expiry: locks are not released cleanly, so lock
+    /// delays apply.
     ///
-    /// Tries once, for at most the connect timeout and the three seconds of a close.
+    /// This makes one attempt, which takes at most the connect timeout plus three seconds for closing.
     package func end(_ ticket: SessionTicket) async {
         var options = options
         options.resume = ticket
-        // Whatever fails, the session has ended already or ends by its timeout.
+        // Errors can be ignored, because the session has then either ended already or will time out.
         try? await ZooKeeperClient.connect(to: servers, options: options).close()
     }
 }

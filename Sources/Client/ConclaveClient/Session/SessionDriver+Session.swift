@@ -13,13 +13,14 @@ extension SessionDriver {
         await untilHeard()
     }
 
-    /// Returns when the instruments have heard everything, after the session's end.
+    /// Waits until the instruments have received all events. Call this only after the session has ended.
     func untilHeard() async { await dispatcher?.untilHeard() }
 
     func closeInBackground() {
         runtime.submit {
             self.handle { $0.close(now: self.runtime.turn) }
-            // Whoever holds must not go on until the answer comes: others may hold before.
+            // Stop lock holders now, because another client may acquire their locks before the reply to the close
+            // arrives.
             self.endHolds(.sessionOver(ZooKeeperError(.closed, message: "hold: the client is being closed")))
         }
     }
@@ -39,7 +40,8 @@ extension SessionDriver {
             observer.finish()
             return stream
         }
-        // The circle through the table ends with the reader or with the session.
+        // This closure forms a reference cycle through `observers`, which is broken when the reader or the session
+        // ends.
         observer.onTermination = { _ in
             self.state.withLock { _ = $0.observers.removeValue(forKey: number) }
         }
@@ -52,10 +54,11 @@ extension SessionDriver {
 
     var outage: OneShot<Void> { state.withLock { $0.outage } }
 
-    /// For a session that follows one that has found no server.
+    /// Marks a new session as starting in an outage, because the previous session could not reach any server.
     func beginOutage() { state.withLock { $0.beginOutage() }?.fire(()) }
 
-    /// Whether the session has just ended because no server answered, so that the next will find none either.
+    /// Whether the session ended within the last second because no server was reachable. If so, the next session can
+    /// assume that the outage continues.
     var hasJustGivenUp: Bool {
         state.withLock { $0.endedInOutage }.map { runtime.sessionNow.duration(since: $0) < .seconds(1) } ?? false
     }
@@ -68,9 +71,10 @@ extension SessionDriver {
         return try await coming.wait()
     }
 
-    /// Has the observer called once, when the window has closed or the session is over: on the loop, or at once if that is so.
+    /// Registers a callback that runs once, on the event loop, when the session has ended or may have expired. If that
+    /// is already the case, the callback runs immediately.
     ///
-    /// - Returns: its number for ``forgetHoldObserver(_:)``.
+    /// - Returns: the id to pass to ``forgetHoldObserver(_:)``.
     package func observeHoldEnd(_ observer: @escaping @Sendable (HoldEnd) -> Void) -> UInt64 {
         let (known, number) = state.withLock { state in
             state.nextObserver += 1
@@ -83,7 +87,7 @@ extension SessionDriver {
     }
 
     package func forgetHoldObserver(_ number: UInt64) {
-        // What it has kept is let go outside of the lock.
+        // Return the closure from `withLock`, so that its captured values are released outside the lock.
         _ = state.withLock { $0.holdObservers.removeValue(forKey: number) }
     }
 

@@ -1,18 +1,19 @@
 import Synchronization
 
-/// An object of which each session has one, shared by all its tasks and recipes. It must not keep the client.
+/// A type with one instance per session, shared by all of the session's tasks and recipes. The instance must not retain
+/// the client.
 package protocol SessionLocal: AnyObject, Sendable {
     init()
 }
 
-/// The ``SessionLocal``s of a session.
+/// Stores the ``SessionLocal`` instances of one session.
 package final class SessionLocals: Sendable {
     private let objects = Mutex<[ObjectIdentifier: any SessionLocal]>([:])
 
-    /// The one of a type; it is made when it is first asked for.
+    /// Returns the session's instance of `type`, creating it on first use.
     package subscript<Local: SessionLocal>(type: Local.Type) -> Local {
         objects.withLock { objects in
-            // SAFETY: It is kept under its type.
+            // SAFETY: Each object is stored under the identifier of its own type, so the cast cannot fail.
             if let known = objects[ObjectIdentifier(type)] { return unsafeDowncast(known, to: Local.self) }
             let new = Local()
             objects[ObjectIdentifier(type)] = new

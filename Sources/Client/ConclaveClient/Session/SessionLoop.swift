@@ -1,35 +1,37 @@
 import ConclaveCore
 
-/// Runs a body with one session after the other. The caller only decides which failures are retried, and when.
+/// Runs a closure repeatedly across successive sessions. The caller decides only which failures to retry, and after
+/// what delay.
 package enum SessionLoop: Sendable {
-    /// Each run of the body gets a new session, which is closed before anything else happens.
+    /// The loop opens a new session for each run, and closes it before backing off or running again.
     case own(servers: String, ZooKeeperClient.Options)
-    /// The sessions are somebody else's.
+    /// The loop takes sessions from this source, and does not close them.
     case given(any SessionSource)
 
-    /// A run that has thrown.
+    /// Describes a run that ended with an error.
     package struct Failure {
         package enum Stage: Sendable {
-            /// No session was made, and the body has not run.
+            /// No session could be established, so the body did not run.
             case connecting
             case working
-            /// A session of the loop's own had expired, or had no connection, when the body threw.
+            /// The session that the loop had opened was expired or disconnected when the body threw.
             case disconnected
         }
 
         package let error: any Error
         package let stage: Stage
-        /// How long the run took, with connecting and closing.
+        /// The duration of the run, including connecting and closing.
         package let duration: Duration
-        /// Whether the run before it has thrown too.
+        /// Whether the previous run also failed.
         package let isRepeated: Bool
     }
 
-    /// Returns the body's first result.
+    /// Runs `body` until it returns a value other than `nil`, and returns that value.
     ///
     /// - Parameters:
-    ///   - body: returns `nil` to be run again at once with the next session. A given session must be over by then.
-    ///   - backoff: returns the pause before the next run, or throws to end the loop.
+    ///   - body: returns `nil` to run again immediately with the next session. With `given`, it may do so only after
+    ///     its session has ended.
+    ///   - backoff: returns the delay before the next run after a failure, or throws to end the loop.
     package func run<R>(
         _ body: (ZooKeeperClient) async throws -> R?, backoff: (Failure) throws -> Duration
     ) async throws -> R {

@@ -6,13 +6,14 @@ import ConclaveCore
 /// "conclave-session" 16 | version 4 | origin 32 | session id 8 | length 4 | password | CRC-32 of all before it 4
 /// ```
 package struct SessionRecord: Equatable, Sendable {
-    /// No record is longer; passwords have 16 bytes.
+    /// An upper bound for the size of a record. It is generous, because passwords have only 16 bytes.
     package static let limitBytes = 1_024
     private static let magic = Array("conclave-session".utf8)
     private static let version: Int32 = 1
     private static let originBytes = 32
 
-    /// Where the record was written; see ``origin(boot:device:inode:servers:)``.
+    /// A hash of the boot, file and servers for which the record was written; see
+    /// ``origin(boot:device:inode:servers:)``.
     package let origin: [UInt8]
     package let ticket: SessionTicket
 
@@ -21,7 +22,7 @@ package struct SessionRecord: Equatable, Sendable {
         self.ticket = ticket
     }
 
-    /// `nil` for anything but a whole record of this version.
+    /// Decodes a record. Returns `nil` if the bytes are truncated, corrupt or of another format version.
     package init?(_ bytes: [UInt8]) {
         let body = Array(bytes.dropLast(4))
         guard body.starts(with: Self.magic), Self.sealed(body) == bytes else { return nil }
@@ -48,10 +49,11 @@ package struct SessionRecord: Equatable, Sendable {
         return Self.sealed(writer.bytes)
     }
 
-    /// SHA-256 of all that must be the same for a free lock to prove that the writer of a record is dead.
+    /// Returns a SHA-256 hash of the boot id, the file's identity and the servers. An unlocked file proves that the
+    /// record's writer is dead only if this hash is unchanged.
     ///
-    /// - Parameter servers: a connect string. It counts because another ensemble may have a session of the same id, and the
-    ///   password follows from the id. The chroot and the order of the servers do not count.
+    /// - Parameter servers: a connect string. It is included because another ensemble may have a session with the same
+    ///   id, and passwords are derived from ids. The chroot and the order of the servers are ignored.
     package static func origin(boot: [UInt8], device: UInt64, inode: UInt64, servers: String) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeBuffer(boot)
@@ -63,7 +65,8 @@ package struct SessionRecord: Equatable, Sendable {
         return SHA2.hash256(writer.bytes)
     }
 
-    /// Whether the bytes are a record of any version or what a crash leaves of one, and so may be overwritten.
+    /// Returns whether the bytes are safe to overwrite, because they are a record of any version or the truncated or
+    /// zeroed remains of one.
     package static func mayReplace(_ bytes: [UInt8]) -> Bool {
         zip(bytes, magic).allSatisfy(==) || bytes.allSatisfy { $0 == 0 }
     }

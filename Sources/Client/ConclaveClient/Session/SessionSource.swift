@@ -1,24 +1,25 @@
 import ConclaveCore
 
-/// What recipes are made with: a ``ZooKeeperClient``, which is one session, or an ``EnsembleClient``, which has a new one
-/// whenever one was lost.
+/// Provides sessions to recipes. A ``ZooKeeperClient`` provides its single session, and an ``EnsembleClient`` replaces
+/// each session that expires.
 public protocol SessionSource: Sendable {
-    /// The session to use now; returns at once, also if it is only coming to be.
+    /// The session to use now. This returns immediately, even if the session is still connecting.
     ///
-    /// When a session was lost, a source that has another one returns that, and recipes go on with it where they can.
+    /// After a session has expired, a source that can replace it returns the new session, and recipes continue there
+    /// where possible.
     var session: ZooKeeperClient { get }
 }
 
 extension ZooKeeperClient: SessionSource {
-    /// This client: its session is the only one it has.
+    /// This client itself, because it has only one session.
     public var session: ZooKeeperClient { self }
 }
 
 extension SessionSource {
-    /// The session after one that was lost.
+    /// Returns the session that replaces `lost`, after a call on `lost` has thrown `error`.
     ///
-    /// - Parameter whileUnreachable: whether to go on although no server could be reached for a whole `connectTimeout`.
-    /// - Throws: the error, if it says something else, or if there is no other session.
+    /// - Parameter whileUnreachable: whether to continue even if no server was reachable for a whole `connectTimeout`.
+    /// - Throws: `error`, if a new session would not help, the task is cancelled, or the source has no other session.
     package func successor(
         of lost: ZooKeeperClient, after error: ZooKeeperError, whileUnreachable: Bool = true
     ) throws(ZooKeeperError) -> ZooKeeperClient {
@@ -30,23 +31,24 @@ extension SessionSource {
         return next
     }
 
-    /// The session after one that is over.
+    /// Returns the session that replaces an ended session.
     ///
-    /// - Throws: why it is over, if that is no reason to go on, or if there is no other session.
+    /// - Throws: the error that ended the session, if a new session would not help or the source has no other session.
     package func successor(ofEnded client: ZooKeeperClient) throws(ZooKeeperError) -> ZooKeeperClient {
         try successor(of: client, after: client.driver.overError(attempted: "go on", path: nil))
     }
 
-    /// The session after one with which work of several calls was done; `nil` if that is not lost, or there is no other.
+    /// Returns the session that replaces `client`, or `nil` if `client` is still alive or cannot be replaced.
     package func successor(of client: ZooKeeperClient) -> ZooKeeperClient? {
         client.state.isOver ? try? successor(ofEnded: client) : nil
     }
 
-    /// Asks for something that may be asked twice, and again if the connection or the session is lost meanwhile.
+    /// Runs an idempotent operation, and retries it if the connection or the session is lost.
     ///
-    /// Its deadline is `connectTimeout` after the first lost connection: a question is not sent again after that.
+    /// Retries after lost connections stop once `connectTimeout` has passed since the first loss.
     ///
-    /// - Parameter isRepeatable: `false` for a write that must not be sent again if it may have been performed.
+    /// - Parameter isRepeatable: pass `false` for a write that must not be resent after a lost connection, because it
+    ///   may have been executed.
     package func ask<R>(
         isRepeatable: Bool = true, _ question: (ZooKeeperClient) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
@@ -60,7 +62,7 @@ extension SessionSource {
                     client = try successor(of: client, after: error, whileUnreachable: false)
                     continue
                 }
-                // No pause is needed: the next request waits for the next connection.
+                // No backoff is needed, because the retried request waits for the next connection.
                 let now = client.runtime.now
                 if let deadline, now >= deadline { throw error }
                 deadline = deadline ?? now.advanced(by: client.driver.connectTimeout)
@@ -70,6 +72,6 @@ extension SessionSource {
 }
 
 extension SessionSource {
-    /// What its sessions run on.
+    /// The runtime (clocks, tasks and network) of the current session.
     package var runtime: any ClientRuntime { session.runtime }
 }

@@ -1,7 +1,7 @@
 public import ConclaveCore
 import ConclaveSession
 
-/// Where a session stands.
+/// The connection state of a session.
 ///
 /// ```
 /// connecting ─► connected ─► suspended ─► reconnected ─► suspended …
@@ -10,15 +10,17 @@ import ConclaveSession
 public enum SessionState: Hashable, Sendable {
     /// No server has answered yet.
     case connecting
-    /// The session has come to be.
+    /// The session has been established for the first time.
     case connected
-    /// The session went on with another connection: nothing of it is lost. Persistent watches may have missed changes.
+    /// The session has been resumed on a new connection, with its nodes and watches intact. Persistent watches may have
+    /// missed changes.
     case reconnected
-    /// Connected to a server that has lost its quorum: reads only, and they may be old.
+    /// The client is connected to a server that has lost its quorum. Only reads work, and they may be stale.
     case readOnly
-    /// The connection is gone and another one is looked for; the session may or may not live.
+    /// The connection is lost and the client is reconnecting. The session may or may not be alive.
     case suspended
-    /// The session is over: a server said so, or none was reached for so long that it must be.
+    /// The session has expired. Either a server reported this, or no server was reachable for longer than the session
+    /// timeout.
     case expired
     /// The client was closed.
     case closed
@@ -50,29 +52,30 @@ public enum SessionState: Hashable, Sendable {
     }
 }
 
-/// How a hold window ended; see ``ZooKeeperClient/holdEnd()``.
+/// The reason why the client can no longer rely on its session; see ``ZooKeeperClient/holdEnd()``.
 public enum HoldEnd: Sendable, Equatable {
-    /// No answer came for so long that the session may have ended. It may also come back.
+    /// No reply has arrived for so long that the session may have expired. The session may still recover.
     case lapsed
     /// The session is over.
     case sessionOver(ZooKeeperError)
 }
 
-/// The states of a session from now on, the present one first; ends after the last possible one.
+/// An asynchronous sequence of a session's states. It starts with the current state and ends after the final state.
 ///
-/// Any number of tasks may look, each sees every change. A reader more than 64 changes behind loses the oldest of them.
+/// Any number of tasks may iterate, and each sees every change. A reader that falls more than 64 changes behind loses
+/// the oldest changes.
 public struct SessionStates: AsyncSequence, Sendable {
-    /// What the sequence delivers.
+    /// The sequence delivers session states.
     public typealias Element = SessionState
-    /// What ends it early.
+    /// The sequence never throws.
     public typealias Failure = Never
 
     let driver: SessionDriver
 
-    /// Starts looking.
+    /// Starts observing the session's state.
     public func makeAsyncIterator() -> Iterator { Iterator(base: driver.observeStates().makeAsyncIterator()) }
 
-    /// One reader.
+    /// An iterator over the states of a session.
     public struct Iterator: AsyncIteratorProtocol {
         var base: AsyncStream<SessionState>.Iterator
 

@@ -3,36 +3,40 @@ import ConclaveIdentity
 import ConclaveTLS
 
 extension ZooKeeperClient {
-    /// How a client encrypts its connections, whom it trusts, and who it is.
+    /// A client's TLS settings: the certificate authorities that it trusts, and its own certificate.
     ///
     /// ```swift
     /// let tls = ZooKeeperClient.TLS(trustFile: "ca.pem", certificateFile: "client-shop.pem")
     /// let client = try await ZooKeeperClient.connect(to: "zk1.example:2281", tls: tls)
     /// ```
     ///
-    /// Files are PEM, PKCS12 or JKS, of at most 16 MiB. They are read when a client is made, and again if they have changed
-    /// when a handshake fails. Needs OpenSSL 1.1.1 or 3 on the machine. A client with TLS never connects without it.
+    /// Files may be in PEM, PKCS12 or JKS format, and up to 16 MiB in size. They are read when the client is created,
+    /// and changed files are reloaded after a failed handshake. OpenSSL 1.1.1 or 3 must be installed. The client never
+    /// falls back to plaintext.
     public struct TLS: Sendable {
-        /// The authorities that sign the servers' certificates. Default (`nil`): those of the system.
+        /// The file with the certificate authorities that sign the servers' certificates. The default, `nil`, uses the
+        /// system's trust store.
         public var trustFile: String?
-        /// The client's certificate and those between it and the authority; its key too, unless ``keyFile`` has that.
-        /// Its subject is the client's identity in the scheme `x509`. Default: none.
+        /// The file with the client's certificate and any intermediate certificates. It also holds the private key,
+        /// unless ``keyFile`` is set. The certificate's subject becomes the client's `x509` identity. By default the
+        /// client has no certificate.
         public var certificateFile: String?
-        /// The private key of the certificate.
+        /// The file with the certificate's private key.
         public var keyFile: String?
-        /// Opens the file with the key.
+        /// The password of the file that holds the private key.
         public var password: String?
-        /// Opens a ``trustFile`` in PKCS12.
+        /// The password of a ``trustFile`` in PKCS12 format.
         public var trustPassword: String?
-        /// Whether a server's certificate must be for the host in the connect string. Default yes. Its signature is always
-        /// checked.
+        /// Whether the server's certificate must match the host in the connect string. The default is `true`. The
+        /// certificate's signature is always checked.
         public var verifiesHostName: Bool
-        /// Whether TLS 1.2 will do where a server does not speak 1.3. Default yes.
+        /// Whether to accept TLS 1.2 from a server that does not support TLS 1.3. The default is `true`.
         public var allowsTLS12: Bool
-        /// Set by who makes one session after the other: a file that is gone for a moment must not stop that.
+        /// The already loaded files. ``EnsembleClient`` sets this, so that a briefly missing file cannot prevent it
+        /// from opening its next session.
         var loaded: TLSSource?
 
-        /// Each parameter is the property of the same name.
+        /// Creates TLS settings. Each parameter sets the property of the same name.
         public init(
             trustFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil, password: String? = nil,
             trustPassword: String? = nil, verifiesHostName: Bool = true, allowsTLS12: Bool = true
@@ -46,7 +50,7 @@ extension ZooKeeperClient {
             self.allowsTLS12 = allowsTLS12
         }
 
-        /// Reads the files.
+        /// Loads the certificates and the key, unless they are already loaded.
         package func load() throws(ZooKeeperError) -> TLSSource {
             if let loaded { return loaded }
             var settings = TLSSettings()
@@ -61,10 +65,10 @@ extension ZooKeeperClient {
         }
     }
 
-    /// Connects with TLS and waits for the session: ``connect(to:options:)`` with ``Options/tls`` set.
+    /// Connects with TLS and waits for the session. This is ``connect(to:options:)`` with ``Options/tls`` set.
     ///
-    /// - Throws: also `badArguments` if a file cannot be used or there is no OpenSSL. If handshakes fail, `unreachable` has
-    ///   the reason of the last one.
+    /// - Throws: the usual connection errors, and `badArguments` if a file is unusable or OpenSSL is missing. If
+    ///   handshakes fail, the `unreachable` error contains the reason for the last failure.
     public static func connect(
         to servers: String, tls: TLS, options: Options = Options()
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
@@ -75,11 +79,11 @@ extension ZooKeeperClient {
 }
 
 extension ZooKeeperClient.TLS: CustomStringConvertible, CustomReflectable {
-    /// The files; passwords stay secret.
+    /// A description that names the files and omits the passwords.
     public var description: String {
         "TLS(trustFile: \(trustFile ?? "the system's"), certificateFile: \(certificateFile ?? "none"))"
     }
 
-    /// Shows no more than the description.
+    /// A mirror that exposes only the description, so that `dump` does not reveal passwords.
     public var customMirror: Mirror { Mirror(self, children: ["description": description]) }
 }

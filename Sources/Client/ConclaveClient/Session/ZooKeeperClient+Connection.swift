@@ -2,13 +2,14 @@ import ConclaveCore
 import ConclaveSystem
 
 extension ZooKeeperClient {
-    /// Whether the servers are known to be away: the connection is lost, or a new session has asked each server in vain.
+    /// Whether the servers are known to be unreachable, because the connection is lost or a new session has tried every
+    /// server without success.
     package var lacksConnection: Bool { driver.lacksConnection }
 
     /// Returns when ``lacksConnection`` is true.
     package func untilDisconnected() async throws(CancellationError) { try await driver.outage.wait() }
 
-    /// Waits until requests can be answered; `false` when the session is over or the task was cancelled.
+    /// Waits until the client is connected. Returns `false` if the session ends or the task is cancelled first.
     ///
     /// - Parameter readsSuffice: whether to accept a read-only server.
     package func isConnectedAgain(readsSuffice: Bool = false) async -> Bool {
@@ -23,10 +24,10 @@ extension ZooKeeperClient {
         return false
     }
 
-    /// Returns when requests can be answered; throws when the session is over or the task was cancelled.
+    /// Waits until the client is connected. Throws if the session ends or the task is cancelled first.
     ///
     /// - Parameters:
-    ///   - path: of the recipe, for the error.
+    ///   - path: the recipe's path, which is included in the error.
     ///   - readsSuffice: whether to accept a read-only server.
     package func awaitConnection(for path: String, readsSuffice: Bool = false) async throws(ZooKeeperError) {
         guard !(await isConnectedAgain(readsSuffice: readsSuffice)) else { return }

@@ -3,27 +3,29 @@ import ConclaveSession
 import Synchronization
 
 extension ZooKeeperClient {
-    /// Until when this client may believe that its session, and what the session owns, exists.
+    /// The end of the *hold window*: the time until which the session and its ephemeral nodes are certain to exist.
     ///
-    /// `send time of the last answered ping or write + session timeout − margin`, on a clock that goes on
-    /// while the machine sleeps. Answered pings move it forward, on Apache's servers one ping later: see
-    /// ``Options/holdMargin``. In the past when it has lapsed and when the session is over.
+    /// The value is `send time of the last answered ping or write + session timeout − margin`, on a clock that keeps
+    /// running while the host is suspended. Each answered ping moves it forward, with a lag of one ping on Apache's
+    /// servers; see ``Options/holdMargin``. It is in the past once the window has closed or the session has ended.
     public var validUntil: ContinuousClock.Instant {
-        // In this order: a pause between the two readings makes the answer earlier, not later.
+        // Read this clock first, so that a pause between the two clock readings makes the result earlier, which is
+        // safe.
         let here = ContinuousClock.now
         return here.advanced(by: max(.seconds(-1 << 30), driver.validUntil.duration(since: driver.runtime.sessionNow)))
     }
 
-    /// The newest state that an answer has shown to this session.
+    /// The highest zxid that this session has seen in a reply or watch event.
     package var lastZxidSeen: Zxid { driver.lastZxidSeen }
 
     /// Whether ``validUntil`` counts from the last answered ping, as on Conclave's servers.
     package var confirmsPings: Bool { driver.state.withLock { $0.machine.confirmsPings } }
 
-    /// Whether the session may be believed in now.
+    /// Whether the session is certain to be alive now, because ``validUntil`` is in the future.
     public var isHolding: Bool { driver.runtime.sessionNow < driver.validUntil }
 
-    /// Returns when the hold window has closed or the session is over; at once if that is so already.
+    /// Waits until the hold window has closed or the session has ended. Returns immediately if that is already the
+    /// case.
     ///
     /// Any number of tasks may wait. The window may open again after ``HoldEnd/lapsed``, when a server answers.
     public func holdEnd() async throws(CancellationError) -> HoldEnd { try await driver.holdEnd() }

@@ -1,16 +1,17 @@
 import ConclaveCore
 
-/// The rule for what may be retried after an outage.
+/// Classifies errors by whether a retry after an outage can succeed.
 extension ZooKeeperError.Code {
-    /// The outcome is unknown, or the connection was the reason: it can be found out once there is a connection again.
+    /// Whether the connection caused the error or left the outcome unknown. After reconnecting, the caller can retry or
+    /// look up the outcome.
     package var isWorthReconnecting: Bool {
         self == .connectionLoss || self == .operationTimeout || self == .requestTimeout || self == .sessionMoved
             || self == .notReadOnly
     }
 
-    /// The session has expired, or no server gave one: a new session may succeed.
+    /// Whether the session has expired or could not be established, so that a new session may succeed.
     package var isWorthNewSession: Bool { self == .sessionExpired || self == .unreachable }
 
-    /// A new connection or a new session may succeed.
+    /// Whether a retry may succeed on a new connection or in a new session.
     package var isOutage: Bool { isWorthReconnecting || isWorthNewSession }
 }

@@ -1,67 +1,71 @@
 public import ConclaveCore
 
-/// Something to prove an identity with: a scheme and a secret.
+/// An authentication scheme and the secret that proves an identity in that scheme.
 ///
 /// Its description never shows the secret.
 public struct Credential: Hashable, Sendable {
-    /// `digest`, `sasl`, `kerberos`, or a scheme that the servers were given.
+    /// The scheme: `digest`, `sasl`, `kerberos`, or a custom scheme that is configured on the servers.
     public let scheme: String
-    /// What the scheme wants; for `digest` and `sasl` the bytes of `user:password`.
+    /// The scheme-specific secret. For `digest` and `sasl`, it is the UTF-8 encoding of `user:password`.
     public let secret: [UInt8]
 
-    /// Joins a scheme and a secret.
+    /// Creates a credential from a scheme and a secret.
     public init(scheme: String, secret: [UInt8]) {
         self.scheme = scheme
         self.secret = secret
     }
 
-    /// A user name and a password.
+    /// Returns a `digest` credential for a user name and password.
     public static func digest(user: String, password: String) -> Credential {
         Credential(scheme: "digest", secret: Array((user + ":" + password).utf8))
     }
 
-    /// A login by SASL (DIGEST-MD5) as a user whom the servers know; the name has no colon. The identity is `sasl:user`.
+    /// Returns a SASL (DIGEST-MD5) login for a user that is configured on the servers. The name must not contain a
+    /// colon, and the resulting identity is `sasl:user`.
     ///
-    /// The password is not sent, and the server proves that it knows it too. Only in ``ZooKeeperClient/Options/credentials``,
-    /// and only one. If a server refuses it or has no SASL, the session ends with `authenticationFailed`.
+    /// The password is never sent, and the server must prove that it also knows the password. A client can have only
+    /// one SASL login, which must be set in ``ZooKeeperClient/Options/credentials``. If a server rejects the login or
+    /// does not support SASL, the session ends with `authenticationFailed`.
     public static func sasl(user: String, password: String) -> Credential {
         Credential(scheme: "sasl", secret: Array((user + ":" + password).utf8))
     }
 
-    /// A login by SASL (GSSAPI) with a ticket for `service/HOST`, where `HOST` is as the connect string has it.
+    /// Returns a SASL (GSSAPI) login that uses a ticket for `service/HOST`, where `HOST` is the name in the connect
+    /// string.
     ///
-    /// Needs MIT's Kerberos library, on Linux. The rules of ``sasl(user:password:)`` hold. A missing ticket is
-    /// `authenticationFailed`, unless no KDC answers or this credential has logged in before in this process. Then the client tries
-    /// again, as it does when no server answers.
+    /// This requires Linux and the MIT Kerberos library, and the rules of ``sasl(user:password:)`` apply. Failing to
+    /// obtain a ticket causes `authenticationFailed`. However, if no KDC responds or this credential has already logged
+    /// in within this process, the client retries as it does for an unreachable server.
     ///
     /// - Parameters:
-    ///   - service: the first part of the servers' principals.
-    ///   - keytab: the client is its first principal, and renews its tickets itself. `nil` for the tickets of `kinit`.
+    ///   - service: the first component of the servers' principal names.
+    ///   - keytab: the path of a keytab. The client logs in as its first principal and renews tickets automatically.
+    ///     Pass `nil` to use the tickets from `kinit`.
     public static func kerberos(service: String = "zookeeper", keytab: String? = nil) -> Credential {
         Credential(scheme: "kerberos", secret: Array((service + (keytab.map { ":" + $0 } ?? "")).utf8))
     }
 
-    /// Whether it is proven by SASL, and not by an auth packet.
+    /// Whether the credential is presented through SASL instead of an auth packet.
     var isLogin: Bool { scheme == "sasl" || scheme == "kerberos" }
 }
 
 extension Credential: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// The scheme; the secret stays one.
+    /// A description that shows the scheme and hides the secret.
     public var description: String { scheme + ":…" }
-    /// The scheme; the secret stays one.
+    /// A description that shows the scheme and hides the secret.
     public var debugDescription: String { description }
-    /// The scheme; the secret stays one.
+    /// A mirror that shows the scheme and hides the secret.
     public var customMirror: Mirror { Mirror(self, children: ["scheme": scheme]) }
 }
 
-/// What another client needs to go on with a session: give it to nobody else.
+/// The id and password with which another client can resume a session. Treat the ticket as a secret.
 public struct SessionTicket: Hashable, Sendable {
-    /// The session.
+    /// The session's id.
     public let session: SessionID
-    /// 16 bytes that prove it is one's own.
+    /// The 16-byte password that proves ownership of the session.
     public let password: [UInt8]
 
-    /// Joins a session and its password.
+    /// Creates a ticket from a session id and its password.
     public init(session: SessionID, password: [UInt8]) {
         self.session = session
         self.password = password
@@ -69,10 +73,10 @@ public struct SessionTicket: Hashable, Sendable {
 }
 
 extension SessionTicket: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// The session; the password stays secret.
+    /// A description that shows the session id and hides the password.
     public var description: String { "\(session):…" }
-    /// The session; the password stays secret.
+    /// A description that shows the session id and hides the password.
     public var debugDescription: String { description }
-    /// The session; the password stays secret.
+    /// A mirror that shows the session id and hides the password.
     public var customMirror: Mirror { Mirror(self, children: ["session": session]) }
 }

@@ -1,47 +1,47 @@
 public import ConclaveCore
 
-/// What a create has made.
+/// The result of creating a node.
 public struct CreatedNode: Hashable, Sendable {
-    /// The path, with the number that the server appended to a sequential one.
+    /// The node's path, including the sequence number if the node is sequential.
     public let path: String
-    /// The node's facts; `czxid` is the transaction that made it.
+    /// The node's metadata. Its `czxid` identifies the transaction that created the node.
     public let stat: Stat
 
-    /// Joins path and facts.
+    /// Creates a result from a node's path and metadata.
     public init(path: String, stat: Stat) {
         self.path = path
         self.stat = stat
     }
 
-    /// What stands after the last slash.
+    /// The last component of the path.
     public var name: Substring { path[(path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex)...] }
 }
 
-/// A node's data and facts, read at one moment.
+/// A node's data and metadata, read atomically.
 public struct NodeData: Hashable, Sendable {
-    /// The data; null, which a node may have instead of data, is `nil`.
+    /// The node's data, or `nil` if the node stores null, which differs from empty data.
     public let data: [UInt8]?
-    /// The node's facts.
+    /// The node's metadata.
     public let stat: Stat
 
-    /// Joins data and facts.
+    /// Creates a result from a node's data and metadata.
     public init(data: [UInt8]?, stat: Stat) {
         self.data = data
         self.stat = stat
     }
 
-    /// The data; empty for null.
+    /// The node's data, or an empty array if the node stores null.
     public var bytes: [UInt8] { data ?? [] }
 }
 
-/// A node's children and facts, read at one moment.
+/// A node's children and metadata, read atomically.
 public struct Children: Hashable, Sendable {
-    /// The names, not paths, in the order of their UTF-8 bytes.
+    /// The children's names, without the parent's path, sorted by their UTF-8 bytes.
     public let names: [String]
-    /// The facts of the parent.
+    /// The parent node's metadata.
     public let stat: Stat
 
-    /// Joins names and facts.
+    /// Creates a result from child names and the parent's metadata.
     public init(names: [String], stat: Stat) {
         self.names = names
         self.stat = stat

@@ -1,3 +1,3 @@
-/// The old name, which Foundation has as well.
+/// The former name of ``WriteOperation``. It is deprecated because it clashes with Foundation's `Operation`.
 @available(*, deprecated, renamed: "WriteOperation")
 public typealias Operation = WriteOperation

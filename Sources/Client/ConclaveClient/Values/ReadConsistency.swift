@@ -1,11 +1,12 @@
-/// How new the answer to a read must be.
+/// Specifies how up to date the result of a read must be.
 public enum ReadConsistency: Hashable, Sendable {
-    /// What the connected server has. It includes all that this session has written or seen, and may lack what others have written.
+    /// Reads the connected server's state. The result includes everything that this session has written or seen, but
+    /// may miss recent writes by other clients.
     case sequential
-    /// Everything that anybody had written or seen before the call: the read is linearizable.
+    /// Makes the read linearizable: the result includes everything that any client had written or seen before the call.
     ///
-    /// A sync travels in front of the read. At a follower that costs one round trip to the leader. Without a quorum the read
-    /// fails. Apache's leader answers a sync without asking anybody, so there a leader that was replaced and has not noticed can
-    /// give an old answer.
+    /// The client sends a sync before the read, which costs a follower one round trip to the leader. Without a quorum
+    /// the read fails. Apache ZooKeeper's leader answers a sync without consulting a quorum, so a deposed Apache leader
+    /// can still return stale data.
     case latest
 }

@@ -1,17 +1,17 @@
 public import ConclaveCore
 
-/// One part of a transaction; see ``ZooKeeperClient/transaction(_:)``.
+/// One operation in a transaction; see ``ZooKeeperClient/transaction(_:)``.
 public enum WriteOperation: Hashable, Sendable {
-    /// Makes a node.
+    /// Creates a node.
     case create(String, [UInt8]?, mode: CreateMode = .persistent, acl: [ACL] = .clientDefault)
-    /// Deletes a node without children; `nil` takes any version.
+    /// Deletes a node that has no children. A `nil` version matches any version.
     case delete(String, version: Int32? = nil)
-    /// Replaces a node's data; `nil` takes any version.
+    /// Replaces a node's data. A `nil` version matches any version.
     case setData(String, [UInt8]?, version: Int32? = nil)
-    /// Changes nothing; fails unless the node exists and has that version. `nil` takes any.
+    /// Fails the transaction unless the node exists and has this version. A `nil` version matches any version.
     case check(String, version: Int32? = nil)
 
-    /// The path that it concerns.
+    /// The path of the node that the operation applies to.
     public var path: String {
         switch self {
         case .create(let path, _, _, _), .delete(let path, _), .setData(let path, _, _), .check(let path, _): path
@@ -19,26 +19,27 @@ public enum WriteOperation: Hashable, Sendable {
     }
 }
 
-/// What one part of a transaction has done, in the place of the part.
+/// The result of one operation in a transaction.
 public enum OperationResult: Hashable, Sendable {
-    /// The path, with its number if it is sequential. Servers tell no facts for plain creates.
+    /// The node was created at `path`, which includes any sequence number. `stat` is `nil` if the server returned no
+    /// metadata, as it does for a plain create.
     case created(path: String, stat: Stat?)
-    /// The node is gone.
+    /// The node was deleted.
     case deleted
-    /// The facts after the change.
+    /// The data was replaced, and the node now has this metadata.
     case dataSet(Stat)
-    /// The check held.
+    /// The version check passed.
     case checked
 }
 
-/// One part of a bundle of reads; see ``ZooKeeperClient/read(_:)``.
+/// One read in a batch; see ``ZooKeeperClient/read(_:)``.
 public enum ReadOperation: Hashable, Sendable {
-    /// The data of a node.
+    /// Reads a node's data.
     case data(String)
-    /// The names of its children.
+    /// Reads the names of a node's children.
     case children(String)
 
-    /// The path that it concerns.
+    /// The path of the node to read.
     public var path: String {
         switch self {
         case .data(let path), .children(let path): path
@@ -46,22 +47,22 @@ public enum ReadOperation: Hashable, Sendable {
     }
 }
 
-/// What one part of a bundle of reads has found.
+/// The result of one read in a batch.
 public enum ReadResult: Equatable, Sendable {
     /// The data of a node.
     case data(NodeData)
-    /// The names of its children, sorted.
+    /// The sorted names of a node's children.
     case children([String])
-    /// This part failed; the others are not affected.
+    /// This read failed. The other reads in the batch are not affected.
     case failed(ZooKeeperError)
 }
 
 /// Which watches ``ZooKeeperClient/removeWatches(at:kind:)`` removes.
 public enum WatchKind: Hashable, Sendable {
-    /// Those on data and existence.
+    /// The watches on a node's data and existence.
     case data
-    /// Those on children.
+    /// The watches on a node's children.
     case children
-    /// All, persistent ones included.
+    /// All watches, including persistent watches.
     case any
 }

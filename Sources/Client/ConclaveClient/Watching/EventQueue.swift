@@ -1,7 +1,8 @@
 import ConclaveCore
 import Synchronization
 
-/// Events that wait for a reader, or readers that wait for events. Bounded by the memory that the events take.
+/// Buffers the events of a persistent watch until they are read, and suspends readers while it is empty. The buffer has
+/// a memory limit.
 final class EventQueue: Sendable {
     enum Next {
         case event(WatchEvent)
@@ -11,19 +12,21 @@ final class EventQueue: Sendable {
 
     private let limitBytes: Int
 
-    /// - Parameter limitBytes: what unread events may take; see ``cost(of:)``.
+    /// Creates a queue whose unread events may use up to `limitBytes`, as estimated by ``cost(of:)``.
     init(limitBytes: Int) { self.limitBytes = limitBytes }
 
-    /// What an event takes: its place, the one kept free beside it, and the path with the memory manager's part.
+    /// Estimates an event's memory in bytes: its path, plus its array slot, one slot of spare capacity and the
+    /// allocator's overhead.
     static func cost(of event: WatchEvent) -> Int { event.path.utf8.count + 96 }
 
     private struct State {
         var events: [WatchEvent] = []
         var head = 0
-        /// What the unread events take.
+        /// The estimated memory of all unread events.
         var bytes = 0
         var failure: WatchFailure?
-        // Each continuation is resumed once: by whoever takes it out of here under the lock. In order of arrival.
+        // The waiting readers, oldest first. Only the code that removes a continuation under the lock resumes it, so
+        // each is resumed once.
         var readers: [(number: UInt64, waiter: UnsafeContinuation<Next, Never>)] = []
         var cancelled: Set<UInt64> = []
         var nextReader: UInt64 = 0
@@ -52,7 +55,8 @@ final class EventQueue: Sendable {
 
     var isOpen: Bool { state.withLock { $0.failure == nil } }
 
-    /// - Returns: false if the reader is too far behind; the queue has ended then.
+    /// Delivers or buffers an event. If the event would exceed the memory limit, this ends the queue and returns
+    /// `false`.
     func append(_ event: WatchEvent) -> Bool {
         let (reader, hasRoom) = state.withLock { state -> (UnsafeContinuation<Next, Never>?, Bool) in
             guard state.failure == nil else { return (nil, true) }
@@ -74,7 +78,7 @@ final class EventQueue: Sendable {
         return hasRoom
     }
 
-    /// What has come is still read.
+    /// Ends the queue. Readers still receive the buffered events before the failure.
     func end(_ failure: WatchFailure) {
         let readers = state.withLock { state -> [UnsafeContinuation<Next, Never>] in
             guard state.failure == nil else { return [] }
@@ -86,7 +90,8 @@ final class EventQueue: Sendable {
         tellObserver()
     }
 
-    /// Calls the observer once ``nextIfThere()`` has something. It takes the place of an earlier one.
+    /// Calls the observer once, as soon as an event is buffered or the queue has ended. This replaces any earlier
+    /// observer.
     func whenUnread(_ observer: @escaping @Sendable () -> Void) {
         let hasNews = state.withLock { state in
             state.observer = observer
@@ -97,7 +102,7 @@ final class EventQueue: Sendable {
 
     private func tellObserver() { state.withLock { $0.observer.take() }?() }
 
-    /// What ``next()`` would return without waiting.
+    /// Returns the same result as ``next()``, or `nil` if that method would have to wait.
     func nextIfThere() -> Next? { state.withLock { $0.take() } }
 
     func next() async -> Next {
@@ -106,7 +111,7 @@ final class EventQueue: Sendable {
             return state.nextReader
         }
         defer {
-            // The handler below cannot run any more: what it left behind goes.
+            // The cancellation handler can no longer run, so remove the marker that it has left.
             if Task.isCancelled { state.withLock { _ = $0.cancelled.remove(number) } }
         }
         return await withTaskCancellationHandler {

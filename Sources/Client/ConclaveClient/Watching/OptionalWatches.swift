@@ -8,14 +8,15 @@ package struct OptionalWatches: Sendable {
         let count = Atomic(0)
     }
 
-    /// One failure may be chance. A server before 3.6 refuses by closing the connection, which looks the same.
+    /// The number of consecutive failures after which the client stops trying. One is not conclusive: servers before
+    /// ZooKeeper 3.6 reject the request by closing the connection, which looks like an ordinary connection loss.
     private static let failureLimit = 3
 
     private let client: ZooKeeperClient
 
     package init(of client: ZooKeeperClient) { self.client = client }
 
-    /// Whether the servers may have persistent watches. Apache's `WatchManagerOptimized` has none.
+    /// Whether the servers may support persistent watches. Apache's `WatchManagerOptimized` does not support them.
     package var areAvailable: Bool { client.locals[Failures.self].count.load(ordering: .relaxed) < Self.failureLimit }
 
     /// Sets a recursive watch that ends with the connection.

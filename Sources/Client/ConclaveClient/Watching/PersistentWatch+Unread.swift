@@ -3,11 +3,12 @@ import ConclaveSession
 import Synchronization
 
 extension PersistentWatch {
-    /// Calls the observer once there is an unread event or the watch has ended. It must be quick, for it may run on the client's
-    /// loop. It takes the place of an earlier one.
+    /// Calls the observer once, as soon as there is an unread event or the watch has ended. This replaces any earlier
+    /// observer. The observer must return quickly, because it may run on the client's event loop.
     package func whenUnread(_ observer: @escaping @Sendable () -> Void) { events.whenUnread(observer) }
 
-    /// Takes the events that have come, and waits for no more. Those of every change that an answer has shown are among them.
+    /// Removes and returns the buffered events without waiting. If a reply has already shown a change, the event for
+    /// that change has arrived too.
     package func takeUnread() throws(ZooKeeperError) -> [WatchEvent] {
         var unread: [WatchEvent] = []
         while true {
@@ -22,6 +23,7 @@ extension PersistentWatch {
 }
 
 extension ZooKeeperClient {
-    /// Differs from connection to connection. While it stays the same, persistent watches miss nothing.
+    /// A number that changes with each connection. As long as it is unchanged, persistent watches have missed no
+    /// events.
     package var connectionNumber: UInt32 { driver.link.load(ordering: .acquiring) }
 }

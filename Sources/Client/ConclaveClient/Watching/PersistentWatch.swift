@@ -1,17 +1,19 @@
 public import ConclaveCore
 import ConclaveSession
 
-/// The events of a path, or of a path and everything below it, in their order.
+/// An ordered asynchronous sequence of the events for one path, or for a path and all its descendants.
 ///
-/// Ends by throwing when the session ends (`sessionExpired`, `closed`, `authenticationFailed`), when the watch is
-/// removed (`noWatcher`) and when its unread events take more memory than
-/// ``ZooKeeperClient/Options/maximumUnreadEventBytes`` (`throttled`); what came before is still read first. Ends without an
-/// error when the reading task is cancelled. The server forgets the watch when this object is dropped. Several tasks may
-/// read; each event goes to one of them.
+/// The sequence throws when the session ends (`sessionExpired`, `closed`, `authenticationFailed`), when the watch is
+/// removed (`noWatcher`), or when unread events exceed ``ZooKeeperClient/Options/maximumUnreadEventBytes``
+/// (`throttled`). Buffered events are delivered before the error. If the reading task is cancelled, the sequence ends
+/// without an error.
+///
+/// Releasing this object removes the watch from the server. Several tasks may read concurrently, and each event goes to
+/// only one of them.
 public final class PersistentWatch: AsyncSequence, Sendable {
-    /// What the sequence delivers.
+    /// The sequence delivers watch events.
     public typealias Element = WatchEvent
-    /// What ends it early.
+    /// The type of error that ends the sequence.
     public typealias Failure = ZooKeeperError
 
     /// The path that is watched.
@@ -31,10 +33,10 @@ public final class PersistentWatch: AsyncSequence, Sendable {
         if events.isOpen { driver.drop(id) }
     }
 
-    /// Starts reading; events that came before are read first.
+    /// Returns an iterator, which first delivers any events that are already buffered.
     public func makeAsyncIterator() -> Iterator { Iterator(watch: self) }
 
-    /// One reader; keeps the watch armed.
+    /// An iterator over the events. The watch stays active for as long as the iterator exists.
     public struct Iterator: AsyncIteratorProtocol {
         let watch: PersistentWatch
 

@@ -2,16 +2,16 @@ public import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
 
-/// Why a watch will see nothing more.
+/// The reason why a watch has ended and will deliver no more events.
 struct WatchFailure: Error {
     let code: ZooKeeperError.Code
     let reason: String
 }
 
-/// What a one-shot watch has seen, and who waits for it.
+/// A promise for the event or failure of a one-shot watch.
 typealias WatchCell = OneShot<Result<WatchEvent, WatchFailure>>
 
-/// A one-shot watch that is armed: it sees one change, survives reconnection, and is removed when dropped.
+/// A one-shot watch. It reports one change, survives reconnects, and is removed when this object is released.
 public final class Watch: Sendable {
     /// The path that is watched.
     public let path: String
@@ -30,10 +30,11 @@ public final class Watch: Sendable {
         if cell.value == nil { driver.drop(id) }
     }
 
-    /// What the watch has seen; `nil` as long as that is nothing.
+    /// The event that triggered the watch, or `nil` if the watch has not fired.
     public var event: WatchEvent? { try? cell.value?.get() }
 
-    /// Waits for the change. Any number of tasks may wait, also afterwards; all get the same event.
+    /// Waits for the change. Any number of tasks may call this, even after the watch has fired, and all get the same
+    /// event.
     ///
     /// - Throws: `cancelled` if the calling task is cancelled (the watch stays armed), `sessionExpired`, `closed`,
     ///   `authenticationFailed` when the session ends first, `noWatcher` if the watch was removed.
@@ -49,7 +50,7 @@ public final class Watch: Sendable {
         }
     }
 
-    /// Calls the observer once ``fired()`` would return or throw: for whoever keeps many watches and waits for any of
-    /// them. It must be quick, for it may run on the client's loop.
+    /// Calls the observer once ``fired()`` would return or throw, which lets a caller wait for any of many watches. The
+    /// observer must return quickly, because it may run on the client's event loop.
     package func whenSettled(_ observer: @escaping @Sendable () -> Void) { cell.observe(observer) }
 }

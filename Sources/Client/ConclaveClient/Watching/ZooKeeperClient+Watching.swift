@@ -3,15 +3,15 @@ import ConclaveSession
 import ConclaveWire
 
 extension ZooKeeperClient {
-    /// The data of a node, and a watch on its next change: data set or node deleted. Nothing happens unseen between the
-    /// two.
+    /// Returns a node's data, and a watch that fires when the data is next set or the node is deleted. Reading and
+    /// setting the watch are atomic, so no change is missed.
     ///
-    /// Throws `noNode` and arms nothing if there is no node; see ``watchExists(_:)``.
+    /// If the node does not exist, this throws `noNode` and sets no watch; see ``watchExists(_:)``.
     public func watchData(at path: String) async throws(ZooKeeperError) -> (node: NodeData, change: Watch) {
         try await watchData(at: path, consistency: .sequential)
     }
 
-    /// As ``watchData(at:)``, and as new as `consistency` says.
+    /// Works like ``watchData(at:)``, with the given read consistency.
     public func watchData(at path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
         node: NodeData, change: Watch
     ) {
@@ -21,12 +21,13 @@ extension ZooKeeperClient {
         return (try driver.data(outcome, path), change)
     }
 
-    /// The facts of a node, `nil` if it does not exist, and a watch on its creation, change or deletion.
+    /// Returns a node's metadata, or `nil` if it does not exist, and a watch that fires when the node is created,
+    /// changed or deleted.
     public func watchExists(_ path: String) async throws(ZooKeeperError) -> (stat: Stat?, change: Watch) {
         try await watchExists(path, consistency: .sequential)
     }
 
-    /// As ``watchExists(_:)``, and as new as `consistency` says.
+    /// Works like ``watchExists(_:)``, with the given read consistency.
     public func watchExists(_ path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
         stat: Stat?, change: Watch
     ) {
@@ -36,12 +37,13 @@ extension ZooKeeperClient {
         return (try driver.existence(outcome, path), change)
     }
 
-    /// The children of a node, and a watch on the next child that comes or goes, or on the node's own deletion.
+    /// Returns a node's children, and a watch that fires when a child is created or deleted, or the node itself is
+    /// deleted.
     public func watchChildren(of path: String) async throws(ZooKeeperError) -> (children: Children, change: Watch) {
         try await watchChildren(of: path, consistency: .sequential)
     }
 
-    /// As ``watchChildren(of:)``, and as new as `consistency` says.
+    /// Works like ``watchChildren(of:)``, with the given read consistency.
     public func watchChildren(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
         children: Children, change: Watch
     ) {
@@ -51,14 +53,15 @@ extension ZooKeeperClient {
         return (try driver.children(outcome, path), change)
     }
 
-    /// Every event of a path from now on, or with `recursive` of the path and everything below it. The node need not
+    /// Sets a persistent watch on a path or, with `recursive`, on the path and all its descendants. The node need not
     /// exist.
     ///
-    /// A recursive watch tells of nodes created, changed and deleted, a plain one also of its children coming and
-    /// going. While the client is disconnected events are missed: read again after ``SessionState/reconnected``.
+    /// Both kinds report nodes being created, changed and deleted. A non-recursive watch also reports changes to the
+    /// list of children. Events are missed while the client is disconnected, so read the nodes again after
+    /// ``SessionState/reconnected``.
     ///
-    /// An Apache 3.8 server keeps one kind of watch for a path and connection: arming a one-shot watch at the same path
-    /// ends a persistent one there (ZOOKEEPER-4466).
+    /// Apache ZooKeeper 3.8 keeps one kind of watch per path and connection, so setting a one-shot watch on the same
+    /// path ends the persistent watch (ZOOKEEPER-4466).
     public func watch(_ path: String, recursive: Bool = false) async throws(ZooKeeperError) -> PersistentWatch {
         let full = try driver.fullPath(path, for: "addWatch")
         let (outcome, watch) = await driver.outcome(
@@ -67,9 +70,9 @@ extension ZooKeeperClient {
         return watch
     }
 
-    /// Removes this client's watches at a path; they throw `noWatcher` from then on.
+    /// Removes this client's watches on a path. Waiting on a removed watch throws `noWatcher`.
     ///
-    /// - Throws: `noWatcher` if the server had none.
+    /// - Throws: `noWatcher` if the server had no such watch.
     public func removeWatches(at path: String, kind: WatchKind) async throws(ZooKeeperError) {
         let full = try driver.fullPath(path, for: "removeWatches")
         let removal: WatchRemoval =

@@ -227,7 +227,3 @@ extension SessionAction {
 
     static func done(_ id: RequestID) -> SessionAction { .complete(id, .reply(.none)) }
 }
-
-extension SessionMachine {
-    var sentCount: Int { requests.sent.count }
-}

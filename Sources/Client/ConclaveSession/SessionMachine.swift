@@ -39,7 +39,8 @@ package struct SessionMachine: Sendable {
         var xid: Int32?
         /// Whether the server has authenticated itself through Kerberos.
         var isProven = false
-        /// The final DIGEST-MD5 token expected from a server that knows the password, or `nil` until its challenge arrives.
+        /// The final DIGEST-MD5 token expected from a server that knows the password, or `nil` until its challenge
+        /// arrives.
         var confirmation: [UInt8]?
     }
 

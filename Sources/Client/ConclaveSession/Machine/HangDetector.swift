@@ -3,7 +3,7 @@ import ConclaveCore
 /// Distinguishes a hung server from a busy or distant one, so that a client with other servers can fail over early.
 ///
 /// ```
-/// listening ─ silence ─▶ heartbeat ─ no answer ─▶ check the server ─ no answer ─▶ check the others ─ one answers ─▶ leave
+/// listening ─ silence ─▶ heartbeat ─ no reply ─▶ check server ─ no reply ─▶ check others ─ one replies ─▶ leave
 /// ```
 ///
 /// Silence on a connection proves nothing, because Apache's servers reply in order and a write may be waiting for a

@@ -1,11 +1,12 @@
-/// A day of the Gregorian calendar. Counted in cycles of 400 years that begin on the first of March, so that leap days come last.
+/// A date in the Gregorian calendar. The conversions use 400-year cycles whose years begin on 1 March, so that a leap
+/// day is the last day of its year.
 package struct CalendarDay: Hashable, Sendable {
     /// Days since 1970-01-01.
     package let number: Int64
     package let year: Int64
-    /// 1 to 12.
+    /// The month, from 1 to 12.
     package let month: Int
-    /// 1 to 31.
+    /// The day of the month, from 1 to 31.
     package let day: Int
 
     package static let seconds: Int64 = 86_400
@@ -23,10 +24,10 @@ package struct CalendarDay: Hashable, Sendable {
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
     }
 
-    /// The day of a second, counted since 1970.
+    /// Creates the date that contains a Unix time, given in seconds.
     package init(second: Int64) { self.init(number: second.dividedDown(by: Self.seconds)) }
 
-    /// - Parameter month: 1 to 13, which is January of the next year.
+    /// Creates a date from its components. `month` may be 13, which means January of the next year.
     package init(year: Int64, month: Int, day: Int = 1) {
         let years = month <= 2 ? year - 1 : year
         let leapDays = years.dividedDown(by: 4) - years.dividedDown(by: 100) + years.dividedDown(by: 400)
@@ -34,10 +35,10 @@ package struct CalendarDay: Hashable, Sendable {
         self.init(number: 365 * years + leapDays + Int64(dayOfYear) - 719_468)
     }
 
-    /// 0 for Sunday to 6 for Saturday.
+    /// The day of the week, from 0 for Sunday to 6 for Saturday.
     package var weekday: Int { Int(((number + 4) % 7 + 7) % 7) }
 
-    /// `Sun` to `Sat`.
+    /// The abbreviated day of the week, from `Sun` to `Sat`.
     package var weekdayName: Substring { "SunMonTueWedThuFriSat".dropFirst(weekday * 3).prefix(3) }
 
     /// A time on this day as Java prints it: `Sat Nov 21 04:07:50 UTC 2026`.
@@ -52,6 +53,6 @@ package struct CalendarDay: Hashable, Sendable {
 }
 
 extension Int64 {
-    /// The quotient by a positive number, rounded down also below zero.
+    /// Divides by a positive number, rounding towards negative infinity.
     package func dividedDown(by divisor: Int64) -> Int64 { self / divisor - (self % divisor < 0 ? 1 : 0) }
 }

@@ -1,23 +1,25 @@
-/// What kind of node a create makes.
+/// The kind of node to create.
 public enum CreateMode: Hashable, Sendable {
-    /// Stays until somebody deletes it.
+    /// The node exists until a client deletes it.
     case persistent
-    /// Goes when its session ends.
+    /// The node is deleted when the session that created it ends.
     case ephemeral
-    /// Persistent; the server appends a number of ten digits that grows with every child of the parent.
+    /// A persistent node to whose name the server appends a ten-digit sequence number. The number increases with each
+    /// child created under the parent.
     case persistentSequential
-    /// Ephemeral with such a number.
+    /// An ephemeral node to whose name the server appends a sequence number.
     case ephemeralSequential
-    /// Removed by the server some time after its last child went.
+    /// The server deletes the node some time after its last child has been deleted.
     case container
-    /// Removed by the server when it has no children and its data has not changed for so long.
+    /// The server deletes the node when it has no children and its data has not changed for the given duration.
     ///
-    /// At least a millisecond, at most 2^40 - 1 milliseconds; servers refuse it unless extended types are enabled.
+    /// The duration must be between 1 and 2^40 - 1 milliseconds. Servers reject this mode unless extended types are
+    /// enabled.
     case timeToLive(Duration)
-    /// The same with a number appended.
+    /// A node with a time to live, to whose name the server appends a sequence number.
     case timeToLiveSequential(Duration)
 
-    /// Whether the node goes with its session.
+    /// Whether the node is deleted when its session ends.
     public var isEphemeral: Bool {
         switch self {
         case .ephemeral, .ephemeralSequential: true
@@ -56,7 +58,7 @@ public enum CreateMode: Hashable, Sendable {
 }
 
 extension Duration {
-    /// Whole milliseconds, rounded down, held within 64 bits.
+    /// The duration in whole milliseconds, truncated and clamped to the range of `Int64`.
     package var wholeMilliseconds: Int64 {
         let (seconds, attoseconds) = components
         let (product, overflow) = seconds.multipliedReportingOverflow(by: 1000)

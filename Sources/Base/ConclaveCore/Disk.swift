@@ -1,29 +1,29 @@
-/// What storage asks of a file system: the seam between the file formats and the machine below.
+/// The file system operations that the storage layer needs.
 ///
-/// The real disk lives in `ConclaveSystem`; the tests have one that forgets what was not synced, tears writes and fails on
-/// demand. All calls block; they are made by the one thread that owns the storage. Paths are absolute or relative to the
-/// process, separated by `/`.
+/// `ConclaveSystem` has the real implementation. Tests use a simulated disk that loses unsynced data, tears writes and
+/// fails on demand. All calls block, and are made by the single thread that owns the storage. Paths use `/` as the
+/// separator, and are absolute or relative to the working directory.
 ///
-/// Promises after a crash:
+/// A disk gives only these guarantees after a crash:
 /// - bytes are certain to survive only after `synchronize(_:)` of their file returned;
 /// - a created, renamed or removed name is certain only after `synchronizeDirectory(_:)` of its folder returned;
 /// - unsynced bytes may survive in part, in any order of 512-byte sectors.
 package protocol Disk {
-    /// An open file. Only its disk knows what is in it.
+    /// An opaque handle for an open file.
     associatedtype File
 
-    /// Names in a folder, sorted; `.notFound` if it does not exist.
+    /// Returns the sorted names in a directory. Throws `.notFound` if the directory does not exist.
     mutating func list(_ directory: String) throws(DiskError) -> [String]
-    /// Makes a folder and those above it; nothing happens if it exists.
+    /// Creates a directory and its missing parents. Does nothing if the directory exists.
     mutating func createDirectory(_ directory: String) throws(DiskError)
-    /// Makes sure that the names in a folder survive a crash.
+    /// Syncs a directory, so that its entries survive a crash.
     mutating func synchronizeDirectory(_ directory: String) throws(DiskError)
 
     /// Opens an existing file for reading.
     mutating func open(_ path: String) throws(DiskError) -> File
     /// Opens an existing file for reading and writing.
     mutating func openForWriting(_ path: String) throws(DiskError) -> File
-    /// Makes a new, empty file for writing; `.exists` if there is one.
+    /// Creates an empty file for writing. Throws `.exists` if the file already exists.
     mutating func create(_ path: String) throws(DiskError) -> File
     mutating func close(_ file: File)
 
@@ -36,27 +36,27 @@ package protocol Disk {
     mutating func write(_ file: File, _ bytes: Span<UInt8>, at offset: Int64) throws(DiskError)
     /// Reserves space so that the file reads as zeros up to `size` and later writes below it cannot run out of room.
     mutating func preallocate(_ file: File, size: Int64) throws(DiskError)
-    /// Cuts a file.
+    /// Truncates a file to `size` bytes.
     mutating func truncate(_ file: File, to size: Int64) throws(DiskError)
-    /// Makes sure that everything written to a file survives a crash. Never called again after it failed.
+    /// Syncs a file, so that everything written to it survives a crash. Callers must not retry after a failure.
     mutating func synchronize(_ file: File) throws(DiskError)
     /// Syncs several files and folders at the same time, so that a slow disk delays the caller only once. After a crash
     /// during the call, any subset of them may have been synced.
     mutating func synchronize(files: [File], directories: [String]) throws(DiskError)
 
-    /// Gives a file another name, replacing what bore it.
+    /// Renames a file, replacing any existing file at `newPath`.
     mutating func rename(_ path: String, to newPath: String) throws(DiskError)
     mutating func remove(_ path: String) throws(DiskError)
     /// Whether a file or folder of that name exists.
     mutating func exists(_ path: String) throws(DiskError) -> Bool
-    /// The space of the file system that holds a folder; `nil` if it is not known.
+    /// Returns the free and total space of the file system that holds a directory, or `nil` if that is unknown.
     func space(in directory: String) -> DiskSpace?
 }
 
 package typealias DiskSpace = (freeBytes: Int64, totalBytes: Int64)
 
 extension Disk {
-    /// Syncs one after the other, which is as safe and only slower.
+    /// The default implementation syncs sequentially, which is just as safe but slower.
     package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
         for file in files { try synchronize(file) }
         for directory in directories { try synchronizeDirectory(directory) }
@@ -65,7 +65,7 @@ extension Disk {
     package func space(in directory: String) -> DiskSpace? { nil }
 }
 
-/// A disk did not do what it was asked to do.
+/// The failure of a file system operation.
 package struct DiskError: Error, Equatable, Sendable {
     package enum Reason: Equatable, Sendable {
         case notFound
@@ -76,7 +76,7 @@ package struct DiskError: Error, Equatable, Sendable {
     }
 
     package let reason: Reason
-    /// The call and what the system said, for people.
+    /// A human-readable message with the failed call and the operating system's error.
     package let message: String
     package let path: String
 
@@ -93,8 +93,8 @@ extension DiskError: CustomStringConvertible {
 
 /// Proof that every transaction up to a zxid has been synced.
 ///
-/// Acknowledgements are built from it and from nothing else. Only `ConclaveStorage` and the simulator make one;
-/// a test of the house rules watches over that.
+/// Acknowledgements can be built only from a receipt, so they never precede the sync. Only `ConclaveStorage` and the
+/// simulator may create a receipt, which a test in `Tests/Rules` enforces.
 package struct DurableReceipt: Equatable, Sendable {
     package let through: Zxid
 

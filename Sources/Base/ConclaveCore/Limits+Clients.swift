@@ -34,7 +34,8 @@ extension Limits {
         beyond: "The oldest ones are lost.",
         reason: "A slow log handler must not exhaust memory.")
 
-    /// In the order of the manual's page; the settings are options of `ZooKeeperClient`.
+    /// The client's limits, in the order in which the manual lists them. Their settings are options of
+    /// `ZooKeeperClient`.
     package static let ofClients: [(title: String, limits: [Limit])] = [
         (
             "In a client",

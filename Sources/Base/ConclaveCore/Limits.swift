@@ -1,19 +1,20 @@
-/// A limit: its default, what sets it, and what happens at it. The manual's page of limits is made from these values.
+/// Describes one limit: its default, its setting, and what happens when it is exceeded. The manual's page of limits is
+/// generated from these values.
 package struct Limit: Sendable {
     package enum Unit: String, Sendable {
         case bytes, sessions, connections, watches, operations, requests, items, nodes, seconds, times, members
     }
 
-    /// What is limited, as the page names it.
+    /// The name of the limited quantity, as it appears in the manual.
     package let name: String
-    /// The default.
+    /// The default value, measured in `unit`.
     package let value: Int
     package let unit: Unit
-    /// The key of the server's configuration file, or the client's option, that changes it; `nil` for none.
+    /// The server configuration key or client option that changes the limit, or `nil` if the limit is fixed.
     package let setting: String?
-    /// Who looks at it, and what becomes of what is beyond it.
+    /// The manual's description of what happens when the limit is exceeded.
     package let beyond: String
-    /// Why it is there, or why it is as high as it is.
+    /// The manual's explanation of why the limit exists or has this value.
     package let reason: String
 
     package init(
@@ -28,9 +29,10 @@ package struct Limit: Sendable {
     }
 }
 
-/// Every limit of what a server takes, keeps and hands on.
+/// The limits on the data that a server accepts, stores and forwards.
 ///
-/// What a server takes from a client must fit into every later step: ``SizeLimits`` derives those from the first one.
+/// A request that a server accepts must fit through every later stage, so ``SizeLimits`` derives the later size limits
+/// from the request limit.
 package enum Limits {
     // MARK: From a client
 
@@ -39,7 +41,8 @@ package enum Limits {
         beyond: "The server refuses the request with BadArguments and both numbers; the connection goes on.",
         reason: "Apache's default. It limits what a server is sent, not what it answers.")
 
-    /// Java's client sends its watches after a reconnection in pieces of 128 KiB of paths, and does not look at the answer.
+    /// This is separate from the request limit because Java's client restores its watches in chunks of 128 KiB of
+    /// paths, and would not notice a rejection.
     package static let watchRestoration = Limit(
         "list of watches after a reconnection", 524_288, .bytes,
         beyond: "The server closes the connection.",
@@ -82,7 +85,7 @@ package enum Limits {
         beyond: "The server refuses the request with MarshallingError; Conclave's client asks for half as many nodes.",
         reason: "A short request can ask for the same long list many times.")
 
-    /// What a length in front of a frame can say.
+    /// The largest reply size that a frame's 32-bit length prefix can express.
     package static let answer = Limit(
         "answer", 2_147_483_647, .bytes,
         beyond: "The server refuses the request with MarshallingError.",
@@ -113,7 +116,7 @@ package enum Limits {
         beyond: "The server treats the file as corrupt, or looks for another leader.",
         reason: "Whatever a server has ever taken it can read back, also after its limits were lowered.")
 
-    /// In the order of the manual's page.
+    /// The server's limits, in the order in which the manual lists them.
     package static let ofServers: [(title: String, limits: [Limit])] = [
         (
             "From a client",
@@ -125,29 +128,33 @@ package enum Limits {
     ]
 }
 
-/// The sizes that follow from each other: whatever fits into one of them fits into the next, by construction.
+/// The size limits along the write path. They are derived from each other, so that data which passes one stage also
+/// fits the next.
 ///
 /// ```
 /// request + identities ─▶ packet to the leader ─▶ transaction ─▶ packet to learners ─▶ log, snapshot, replay
 /// ```
 package struct SizeLimits: Equatable, Sendable {
-    /// The longest request of a client.
+    /// The maximum size of a client's request.
     package var requestBytes: Int
-    /// What the identities of one connection may take together.
+    /// The maximum total size of one connection's identities.
     package var identityBytes: Int
-    /// The longest packet that a leader takes from a learner.
+    /// The maximum size of a packet that a leader accepts from a follower or observer.
     package var packetBytes: Int
-    /// The longest transaction that is made.
+    /// The maximum size of a newly created transaction.
     package var transactionBytes: Int
-    /// The longest transaction, path or value that is read back, or taken from a leader.
+    /// The maximum size of a transaction, path or value that is read from disk or received from a leader.
     package var entryBytes: Int
 
-    /// What stands around a request in its packet: session, number, operation and lengths.
+    /// The allowance for the fields that wrap a forwarded request: session id, xid, opcode and lengths.
     private static let packetOverheadBytes = 1_024
 
+    /// Derives all limits from the two configurable sizes.
+    ///
     /// - Parameters:
-    ///   - requestBytes: `jute.maxbuffer`.
-    ///   - extraBytes: `jute.maxbuffer.extrasize`, at least 1,024; `nil` for as much as a request.
+    ///   - requestBytes: the value of `jute.maxbuffer`.
+    ///   - extraBytes: the value of `jute.maxbuffer.extrasize`, which is raised to at least 1,024. It defaults to
+    ///     `requestBytes`.
     package init(requestBytes: Int = Limits.request.value, extraBytes: Int? = nil) {
         self.requestBytes = requestBytes
         identityBytes = Limits.identities.value
@@ -156,6 +163,7 @@ package struct SizeLimits: Equatable, Sendable {
         transactionBytes = min(requestBytes + max(1_024, extraBytes ?? requestBytes), Limits.entry.value)
     }
 
-    /// What the decoder of a client's connection takes in one piece.
+    /// The largest frame that the server buffers from a client. It covers both ordinary requests and setWatches
+    /// requests.
     package var frameBytes: Int { max(requestBytes, Limits.watchRestoration.value) }
 }

@@ -1,4 +1,5 @@
-/// A moment by both clocks: the one that only goes forward, which decides, and the time of day, which is stored and read by people.
+/// A reading of two clocks: the monotonic clock, which drives timeouts, and the wall clock, whose time is stored and
+/// displayed.
 package struct Moment: Hashable, Sendable {
     package var now: Instant
     package var wall: WallTime

@@ -1,6 +1,6 @@
 /// The absolute path of a znode, held as UTF-8.
 ///
-/// A value of this type need not be valid: servers receive any bytes. `violation` tells what is wrong with it.
+/// The path may be invalid, because a server can receive arbitrary bytes. Use `violation` to validate it.
 @usableFromInline
 package struct NodePath: Hashable, Sendable {
     @usableFromInline package let utf8: [UInt8]
@@ -26,13 +26,13 @@ package struct NodePath: Hashable, Sendable {
         return slash == 0 ? .root : NodePath(utf8: Array(utf8[..<slash]))
     }
 
-    /// What stands after the last slash.
+    /// The last component of the path.
     package var name: ArraySlice<UInt8> {
         guard let slash = utf8.lastIndex(of: UInt8(ascii: "/")) else { return utf8[...] }
         return utf8[(slash + 1)...]
     }
 
-    /// This path with one more component.
+    /// Returns this path with `name` appended as a new component.
     package func appending(_ name: some Sequence<UInt8>) -> NodePath {
         var bytes = utf8
         if utf8.count != 1 || utf8[0] != UInt8(ascii: "/") { bytes.append(UInt8(ascii: "/")) }
@@ -40,11 +40,12 @@ package struct NodePath: Hashable, Sendable {
         return NodePath(utf8: bytes)
     }
 
-    /// Why this is no valid path, or `nil` if it is one.
+    /// The reason why the path is invalid, or `nil` if it is valid.
     package var violation: PathViolation? { PathViolation.find(in: utf8.span) }
 }
 
-/// Arrays hash and compare byte by byte, which would take a tenth of a write.
+/// Hashing and equality are hand-written because `Array` processes one byte at a time, which would take a tenth of the
+/// processing time of a write.
 extension NodePath {
     @usableFromInline
     package func hash(into hasher: inout Hasher) {
@@ -72,9 +73,9 @@ extension NodePath: CustomStringConvertible, ExpressibleByStringInterpolation {
     package var description: String { text }
 }
 
-/// What makes a path invalid.
+/// A reason why a path is invalid.
 ///
-/// Source: the reference's path check; the list in the captured vectors is the test.
+/// Source: Apache ZooKeeper's path validation. The rules are tested against results captured from that server.
 package enum PathViolation: Error, Equatable, Sendable {
     case empty
     case relative
@@ -96,7 +97,7 @@ package enum PathViolation: Error, Equatable, Sendable {
         while index < path.count {
             let byte = path[index]
             if byte &- 0x30 < 0x4F {
-                // Digits, letters and the signs between them.
+                // Fast path: the ASCII characters from "0" to "~" are always allowed.
                 index &+= 1
             } else if byte == slash {
                 if let violation = component(componentStart..<index, of: path) { return violation }
@@ -133,7 +134,7 @@ package enum PathViolation: Error, Equatable, Sendable {
         }
     }
 
-    /// Decodes one multi-byte scalar, refusing overlong forms, surrogates and cut sequences.
+    /// Decodes one multi-byte UTF-8 scalar. Returns `nil` for overlong forms, surrogates and truncated sequences.
     private static func decode(_ path: Span<UInt8>, at index: Int) -> (Unicode.Scalar, Int)? {
         let first = UInt32(path[index])
         let length: Int
@@ -172,7 +173,7 @@ extension PathViolation: CustomStringConvertible {
 }
 
 extension NodePath {
-    /// The path of a child, as text.
+    /// Joins a parent's path and a child's name into the child's path.
     package static func text(of name: String, below parent: String) -> String {
         parent == "/" ? "/" + name : parent + "/" + name
     }

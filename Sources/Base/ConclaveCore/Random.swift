@@ -1,6 +1,7 @@
 /// A generator of reproducible random numbers: the same seed gives the same sequence on every machine.
 ///
-/// Source: SplitMix64 (Steele, Lea, Flood: Fast Splittable Pseudorandom Number Generators, OOPSLA 2014). Not for secrets.
+/// Source: SplitMix64 (Steele, Lea, Flood: Fast Splittable Pseudorandom Number Generators, OOPSLA 2014). Not for
+/// secrets.
 package struct SeededRandom: RandomNumberGenerator, Equatable, Sendable {
     private var state: UInt64
 

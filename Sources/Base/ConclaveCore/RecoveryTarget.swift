@@ -1,23 +1,26 @@
-/// What a recovered history is given to: the tree, through an adapter, or a check that keeps nothing.
+/// Receives the snapshot and the transactions that are read from disk during recovery. An implementation either builds
+/// the data tree or only verifies the files.
 package protocol RecoveryTarget {
-    /// Forgets everything; the parts of a snapshot follow. Called again when the snapshot turns out to be damaged and an
-    /// older one is tried.
+    /// Discards all state before the records of a snapshot are delivered. This is called again if the snapshot turns
+    /// out to be corrupt and an older one is tried.
     mutating func beginSnapshot()
     mutating func session(_ session: SessionID, timeoutMilliseconds: Int32)
     mutating func acl(key: Int64, _ acl: [ACL])
+    /// Adds a node from the snapshot. Parents arrive before their children.
+    ///
     /// - Parameters:
-    ///   - path: empty for the root; parents come before their children.
-    ///   - data: `nil` for null.
-    /// - Returns: false if the node cannot be placed; the snapshot then counts as damaged.
+    ///   - path: the node's path, which is empty for the root.
+    ///   - data: the node's data, or `nil` for null.
+    /// - Returns: `false` if the node cannot be inserted, in which case the snapshot counts as corrupt.
     mutating func node(path: Span<UInt8>, data: Span<UInt8>?, aclKey: Int64, stat: StoredStat) -> Bool
-    /// The snapshot was whole and its checksums are right.
+    /// Called after a complete snapshot has been read and its checksums have been verified.
     /// - Parameters:
-    ///   - zxid: the last transaction that the snapshot certainly contains.
-    ///   - digest: the digest of the tree and the transaction after which it held; `nil` if there is none to compare.
+    ///   - zxid: the last transaction that the snapshot is certain to contain.
+    ///   - digest: the expected digest of the tree and the zxid at which it applies, or `nil` if none is available.
     mutating func endSnapshot(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?)
-    /// The next transaction of the history.
+    /// Applies the next transaction from the log.
     mutating func replay(_ transaction: Transaction)
-    /// The next few.
+    /// Applies a batch of consecutive transactions from the log.
     mutating func replay(run: [Transaction])
 }
 

@@ -1,7 +1,7 @@
-/// What this release is called, everywhere: by the tool, by servers and in the names of packages.
+/// The version information that the tool, the servers and the packages all use.
 package enum Release {
-    /// As in `CHANGELOG.md` and in the tag of the repository.
+    /// The version number, which must match `CHANGELOG.md` and the Git tag.
     package static let version = "0.1.0"
-    /// The day of the release. Operators see it where Apache ZooKeeper's servers tell when they were built.
+    /// The release date. It is shown wherever Apache ZooKeeper's servers show their build date.
     package static let date = "2026-12-19"
 }

@@ -1,6 +1,6 @@
-/// What the server knows about a znode besides its data.
+/// The metadata of a znode.
 ///
-/// On the wire 68 bytes, the fields in the order in which they stand here.
+/// On the wire it takes 68 bytes, with the fields in the order of their declaration.
 public struct Stat: Hashable, Sendable {
     /// The transaction that created the node.
     public var czxid: Zxid
@@ -10,11 +10,12 @@ public struct Stat: Hashable, Sendable {
     public var ctime: Int64
     /// When the data last changed: milliseconds since 1970, by the leader's clock.
     public var mtime: Int64
-    /// How often the data has changed.
+    /// The number of changes to the node's data.
     public var version: Int32
-    /// How often children came or went: `2 × creates − children`.
+    /// The number of times that a child was created or deleted, computed as `2 × children ever created − current
+    /// children`.
     public var cversion: Int32
-    /// How often the access control list has changed.
+    /// The number of changes to the node's access control list.
     public var aversion: Int32
     /// The session that owns an ephemeral node; `.none` for every other kind, containers and TTL nodes included.
     public var ephemeralOwner: SessionID
@@ -25,7 +26,7 @@ public struct Stat: Hashable, Sendable {
     /// The transaction that last created or deleted a child; at first the node's own `czxid`.
     public var pzxid: Zxid
 
-    /// Takes every field.
+    /// Creates metadata from the values of all fields.
     @inlinable
     public init(
         czxid: Zxid, mzxid: Zxid, ctime: Int64, mtime: Int64, version: Int32, cversion: Int32, aversion: Int32,
@@ -45,7 +46,7 @@ public struct Stat: Hashable, Sendable {
     }
 }
 
-/// The part of a node that snapshots keep and the digest covers: 60 bytes.
+/// The 60 bytes of node metadata that snapshots store and that the tree digest covers.
 ///
 /// Differs from ``Stat`` in two fields: `childCreates` counts child creations only, and `owner` holds the encodings of
 /// containers and TTL nodes.
@@ -59,7 +60,7 @@ package struct StoredStat: Hashable, Sendable {
     /// Stored as "cversion": the number of children ever created, which is also the next sequence number.
     @usableFromInline package var childCreates: Int32
     @usableFromInline package var aversion: Int32
-    /// Stored as "ephemeralOwner"; see ``NodeOwner``.
+    /// The field that the file format calls "ephemeralOwner". ``NodeOwner`` decodes it.
     @usableFromInline package var owner: Int64
     @usableFromInline package var pzxid: Zxid
 
@@ -80,7 +81,7 @@ package struct StoredStat: Hashable, Sendable {
     }
 }
 
-/// What the stored owner field of a node says.
+/// The kind of a node, as encoded in its stored owner field.
 ///
 /// ```
 /// 0                       persistent

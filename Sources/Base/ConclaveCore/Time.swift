@@ -1,6 +1,7 @@
-/// A moment on a clock that only goes forward and counts the time a machine is suspended; nanoseconds from an arbitrary start.
+/// A point on a monotonic clock, in nanoseconds from an arbitrary origin. The clock keeps running while the host is
+/// suspended.
 ///
-/// Machines never read a clock: moments arrive with the events.
+/// State machines never read a clock. They receive the current instant with each event.
 @usableFromInline
 package struct Instant: Hashable, Comparable, Sendable {
     @usableFromInline package var nanoseconds: Int64
@@ -19,7 +20,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     @inlinable
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
-    /// Stops at the ends instead of trapping.
+    /// Adds a number of milliseconds. On overflow, this returns `start` or `distantFuture` instead of trapping.
     package func advanced(byMilliseconds milliseconds: Int64) -> Instant {
         let (delta, overflow) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
         guard !overflow else { return milliseconds < 0 ? .start : .distantFuture }
@@ -27,7 +28,7 @@ package struct Instant: Hashable, Comparable, Sendable {
         return carried ? (delta < 0 ? .start : .distantFuture) : Instant(nanoseconds: sum)
     }
 
-    /// Stops at the ends instead of trapping.
+    /// Adds a duration. On overflow, this returns `start` or `distantFuture` instead of trapping.
     package func advanced(by duration: Duration) -> Instant {
         let (seconds, attoseconds) = duration.components
         let (whole, overflow) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
@@ -37,7 +38,7 @@ package struct Instant: Hashable, Comparable, Sendable {
         return isTooFar ? (delta < 0 ? .start : .distantFuture) : Instant(nanoseconds: sum)
     }
 
-    /// From an earlier moment to this one; negative if `earlier` is later.
+    /// Returns the time elapsed since `earlier`, which is negative if `earlier` is after this instant.
     package func duration(since earlier: Instant) -> Duration {
         let (difference, overflow) = nanoseconds.subtractingReportingOverflow(earlier.nanoseconds)
         return .nanoseconds(overflow ? (earlier > self ? .min : .max) : difference)
@@ -50,7 +51,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     }
 }
 
-/// The time of day: milliseconds since 1970. Only for what the protocol stores (ctime, mtime), never for deciding time-outs.
+/// A wall-clock time in milliseconds since 1970. Use it for timestamps such as ctime and mtime, and never for timeouts.
 package struct WallTime: Hashable, Sendable {
     package var milliseconds: Int64
 

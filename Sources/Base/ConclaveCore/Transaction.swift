@@ -1,6 +1,6 @@
-/// One entry of the replicated history: who asked for it, where it stands in the order, and what it changes.
+/// One entry of the replicated log: the requesting session, the zxid, and the change to apply.
 ///
-/// A transaction has been validated before it is made, so applying it cannot fail.
+/// A request is validated before it becomes a transaction, so applying a transaction cannot fail.
 package struct Transaction: Equatable, Sendable {
     package var header: TransactionHeader
     package var change: Change
@@ -14,11 +14,12 @@ package struct Transaction: Equatable, Sendable {
     }
 }
 
-/// Who asked for a transaction, and when. On the wire 32 bytes, the operation code of the change behind it included.
+/// The origin, zxid and time of a transaction. It is encoded in 32 bytes, including the opcode of the change that
+/// follows it.
 package struct TransactionHeader: Equatable, Sendable {
-    /// The session that asked; 0 for clean-ups by the server.
+    /// The session that sent the request, or 0 for cleanup that the server started.
     package var session: SessionID
-    /// The client's number of the request.
+    /// The xid that the client gave to the request.
     package var cxid: Int32
     package var zxid: Zxid
     /// The leader's wall clock, milliseconds since 1970.
@@ -32,7 +33,7 @@ package struct TransactionHeader: Equatable, Sendable {
     }
 }
 
-/// The digest of a tree, with the version of the rule that computed it.
+/// The digest of a data tree, with the version of the algorithm that computed it.
 package struct TreeDigest: Equatable, Sendable {
     package static let currentVersion: Int32 = 2
 
@@ -45,10 +46,10 @@ package struct TreeDigest: Equatable, Sendable {
     }
 }
 
-/// What a transaction changes.
+/// The change that a transaction makes.
 ///
-/// The names and fields are those of the stored records; every version carried is the **new** one, and `childCreates` (in
-/// the records "parentCVersion") is the parent's stored child counter after the create.
+/// The cases and fields mirror the log's record types. Each version is the **new** version, after the change.
+/// `parentChildCreates` ("parentCVersion" in the log format) is the parent's child counter after the create.
 package enum Change: Equatable, Sendable {
     case create(CreateChange)
     case delete(path: NodePath)
@@ -57,30 +58,31 @@ package enum Change: Equatable, Sendable {
     case reconfigure(path: NodePath, data: [UInt8]?, version: Int32)
     case setACL(path: NodePath, acl: [ACL], version: Int32)
     case createSession(timeoutMilliseconds: Int32)
-    /// `paths` lists the session's ephemerals; `nil` in logs of releases before 3.6.
+    /// Closes a session. `paths` lists its ephemeral nodes, and is `nil` in logs from before Apache ZooKeeper 3.6.
     case closeSession(paths: [NodePath]?)
-    /// The request failed validation; only the zxid is used up.
+    /// The request failed validation. The transaction consumes a zxid but changes nothing.
     case error(code: Int32)
-    /// All or nothing; if any part is an error nothing is applied.
+    /// An atomic group of changes. If any of them is an error, none is applied.
     case multi([Change])
-    /// Only inside a multi; changes nothing.
+    /// A version check, which occurs only inside a multi and changes nothing.
     case check(path: NodePath, version: Int32)
 }
 
-/// A node comes into being.
+/// The creation of a node.
 package struct CreateChange: Equatable, Sendable {
-    /// Which record the create is stored in.
+    /// The record type under which the create is stored in the log.
     package enum Form: Equatable, Sendable { case create, create2, container, timeToLive }
 
     package var form: Form
     package var path: NodePath
     package var data: [UInt8]?
     package var acl: [ACL]
-    /// Owned by the session of the header.
+    /// Whether the node is ephemeral, in which case the session in the transaction's header owns it.
     package var isEphemeral: Bool
-    /// The parent's child counter after this create; -1 in old logs, meaning "one more than now".
+    /// The parent's child counter after this create. Old logs have -1, which means that the current counter is
+    /// incremented.
     package var parentChildCreates: Int32
-    /// Only with `.timeToLive`.
+    /// The node's time to live, which is used only if `form` is `.timeToLive`.
     package var timeToLiveMilliseconds: Int64
 
     package init(

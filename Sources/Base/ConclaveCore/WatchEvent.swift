@@ -1,45 +1,46 @@
 /// A change that a watch has seen.
 public struct WatchEvent: Hashable, Sendable {
-    /// What happened.
+    /// The kinds of change that a watch can report.
     public enum Kind: Int32, Hashable, Sendable {
-        /// The node came into being.
+        /// The node was created.
         case created = 1
         /// The node was deleted.
         case deleted = 2
         /// The node's data was set.
         case dataChanged = 3
-        /// A child came or went.
+        /// A child of the node was created or deleted.
         case childrenChanged = 4
     }
 
-    /// The node that it happened to.
+    /// The path of the node that changed.
     public let path: String
-    /// Zero if the server does not say. An optional behind the kind would make every event longer.
+    /// The zxid, or zero if the server did not report one. Storing an optional would increase the size of every event.
     private let stored: Zxid
-    /// What happened.
+    /// The kind of change.
     public let kind: Kind
-    /// The transaction that made the change: the node's `mzxid`, or its parent's `pzxid`, directly afterwards.
+    /// The transaction that made the change. Directly after the change, it equals the node's `mzxid` or the parent's
+    /// `pzxid`.
     ///
-    /// `nil` if the server does not say: for a change that came while the client had no connection, and from Apache ZooKeeper
-    /// before release 3.9. It does not count when events are compared.
+    /// It is `nil` for changes made while the client was disconnected, and for all events from Apache ZooKeeper before
+    /// 3.9. Comparing events ignores the zxid.
     public var zxid: Zxid? { stored == .zero ? nil : stored }
 
-    /// Joins kind and path.
+    /// Creates an event without a zxid.
     public init(_ kind: Kind, path: String) { self.init(kind, path: path, zxid: nil) }
 
-    /// Joins kind, path and transaction.
+    /// Creates an event with the zxid of the transaction that caused it.
     public init(_ kind: Kind, path: String, zxid: Zxid?) {
         self.kind = kind
         self.path = path
         stored = zxid ?? .zero
     }
 
-    /// Whether the same happened to the same node, in whatever transaction.
+    /// Compares the kind and the path, ignoring the zxid.
     public static func == (left: WatchEvent, right: WatchEvent) -> Bool {
         left.kind == right.kind && left.path == right.path
     }
 
-    /// Adds kind and path.
+    /// Hashes the kind and the path, ignoring the zxid.
     public func hash(into hasher: inout Hasher) {
         hasher.combine(kind)
         hasher.combine(path)

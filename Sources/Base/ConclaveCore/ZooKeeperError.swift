@@ -1,28 +1,29 @@
-/// The one error type of clients and servers: a code, the path concerned, a sentence for people and what lies behind it.
+/// The error type of both clients and servers. It has a code, the affected path, a message and an optional underlying
+/// error.
 ///
-/// ``Code/connectionLoss`` and ``Code/operationTimeout`` mean that the **outcome is unknown**: a write may or may not have
-/// happened.
+/// ``Code/connectionLoss`` and ``Code/operationTimeout`` mean that the **outcome is unknown**: a write may or may not
+/// have happened.
 public struct ZooKeeperError: Error, Sendable {
-    /// What went wrong, by the number that the protocol gives it. An open set: servers may send numbers not named here.
+    /// An error code of the ZooKeeper protocol. Servers may send codes that have no name here.
     public struct Code: RawRepresentable, Hashable, Sendable {
         /// The number on the wire.
         public let rawValue: Int32
 
-        /// Takes the number on the wire.
+        /// Creates a code from its wire representation.
         @inlinable
         public init(rawValue: Int32) { self.rawValue = rawValue }
     }
 
-    /// What went wrong.
+    /// The code that identifies the kind of error.
     public let code: Code
     /// The path concerned, as the caller wrote it, or `nil` if there is none.
     public let path: String?
-    /// A sentence for people.
+    /// A human-readable explanation.
     public let message: String
     /// The error that caused this one, if there was one.
     public let underlying: (any Error)?
 
-    /// Makes an error; without a message the code's own sentence is used.
+    /// Creates an error. If `message` is `nil`, the code's standard explanation is used.
     public init(_ code: Code, path: String? = nil, message: String? = nil, underlying: (any Error)? = nil) {
         self.code = code
         self.path = path
@@ -42,13 +43,13 @@ public struct ZooKeeperError: Error, Sendable {
 }
 
 extension Error {
-    /// Whether it says that the task was cancelled: `ZooKeeperError` with the code `cancelled`, or `CancellationError`, which
-    /// waiting for something that sends no requests throws.
+    /// Whether this error reports a cancelled task. That covers a `ZooKeeperError` with the code `cancelled`, and the
+    /// `CancellationError` thrown by waits that send no request.
     public var isCancellation: Bool { self is CancellationError || (self as? ZooKeeperError)?.code == .cancelled }
 }
 
 extension ZooKeeperError: CustomStringConvertible {
-    /// The sentence, the path and the code in one line.
+    /// The message, the path and the code, on one line.
     public var description: String {
         var text = message
         if let path { text += ": " + path }
@@ -59,7 +60,7 @@ extension ZooKeeperError: CustomStringConvertible {
 }
 
 extension ZooKeeperError: Equatable {
-    /// Compares code and path; messages and causes are for people.
+    /// Compares the code and the path, ignoring the message and the underlying error.
     public static func == (left: ZooKeeperError, right: ZooKeeperError) -> Bool {
         left.code == right.code && left.path == right.path
     }
@@ -68,21 +69,21 @@ extension ZooKeeperError: Equatable {
 extension ZooKeeperError.Code {
     /// No error.
     public static let ok = Self(rawValue: 0)
-    /// The server failed in a way it did not foresee.
+    /// The server had an unexpected internal error.
     public static let systemError = Self(rawValue: -1)
-    /// In a failed multi: the operations after the one that failed.
+    /// The operation was not attempted, because an earlier operation in the same multi failed.
     public static let runtimeInconsistency = Self(rawValue: -2)
     /// The server found its data inconsistent.
     public static let dataInconsistency = Self(rawValue: -3)
-    /// The connection went before the answer came: the outcome is unknown.
+    /// The connection was lost before the reply arrived, so the outcome is unknown.
     public static let connectionLoss = Self(rawValue: -4)
-    /// The server could not decode the request, or the client the answer.
+    /// The server could not decode the request, or the client could not decode the reply.
     public static let marshallingError = Self(rawValue: -5)
     /// The server does not know the operation.
     public static let unimplemented = Self(rawValue: -6)
-    /// No answer in time: the outcome is unknown.
+    /// The operation timed out, so its outcome is unknown.
     public static let operationTimeout = Self(rawValue: -7)
-    /// The arguments make no sense: a bad path, flags or limits.
+    /// An argument is invalid, such as a malformed path, unknown flags or a value beyond a limit.
     public static let badArguments = Self(rawValue: -8)
     /// The new configuration would have no quorum.
     public static let newConfigurationNoQuorum = Self(rawValue: -13)
@@ -90,15 +91,15 @@ extension ZooKeeperError.Code {
     public static let reconfigurationInProgress = Self(rawValue: -14)
     /// The node does not exist.
     public static let noNode = Self(rawValue: -101)
-    /// The connection may not do this.
+    /// The client lacks permission for this operation.
     public static let noAuth = Self(rawValue: -102)
-    /// The node has another version.
+    /// The node's version differs from the expected version.
     public static let badVersion = Self(rawValue: -103)
-    /// Ephemeral nodes have no children.
+    /// An ephemeral node cannot have children.
     public static let noChildrenForEphemerals = Self(rawValue: -108)
     /// The node exists already.
     public static let nodeExists = Self(rawValue: -110)
-    /// The node has children.
+    /// The node cannot be deleted because it has children.
     public static let notEmpty = Self(rawValue: -111)
     /// The session has expired; a new client is needed.
     public static let sessionExpired = Self(rawValue: -112)
@@ -108,24 +109,24 @@ extension ZooKeeperError.Code {
     public static let authenticationFailed = Self(rawValue: -115)
     /// The session has moved to another connection.
     public static let sessionMoved = Self(rawValue: -118)
-    /// The server is read-only.
+    /// The server is read-only and cannot perform this operation.
     public static let notReadOnly = Self(rawValue: -119)
-    /// Local sessions own no ephemeral nodes.
+    /// A local session cannot create ephemeral nodes.
     public static let ephemeralOnLocalSession = Self(rawValue: -120)
     /// There is no such watch.
     public static let noWatcher = Self(rawValue: -121)
-    /// No answer in time by the client's clock: the outcome is unknown.
+    /// No reply arrived within the client's request timeout, so the outcome is unknown.
     public static let requestTimeout = Self(rawValue: -122)
     /// Dynamic reconfiguration is off.
     public static let reconfigurationDisabled = Self(rawValue: -123)
-    /// The server wants authentication first: by SASL, or by another scheme that it enforces.
+    /// The server requires the client to authenticate first, through SASL or another enforced scheme.
     public static let saslRequired = Self(rawValue: -124)
     /// A hard quota would be exceeded.
     public static let quotaExceeded = Self(rawValue: -125)
     /// The server shed the request because it had waited too long.
     public static let throttled = Self(rawValue: -127)
 
-    // Codes that never travel: they tell what happened on this side. The protocol uses none above zero.
+    // The following codes describe local failures and are never sent. They are positive, which no protocol code is.
 
     /// The client has been closed.
     public static let closed = Self(rawValue: 1)
@@ -137,25 +138,25 @@ extension ZooKeeperError.Code {
     public static let protocolViolation = Self(rawValue: 4)
     /// A deadline passed before the recipe got what it waited for.
     public static let deadlineExceeded = Self(rawValue: 5)
-    /// A hold (lock, leadership, lease) ended although its owner had not given it up.
+    /// A lock, leadership term or lease was lost although its owner had not released it.
     public static let holdLost = Self(rawValue: 6)
-    /// A file or a disk did not do what was asked of it.
+    /// A file or disk operation failed.
     public static let storageFailure = Self(rawValue: 7)
     /// The configuration is not usable.
     public static let badConfiguration = Self(rawValue: 8)
-    /// The task waits for something that it, or a task around it, holds already: it would wait for ever.
+    /// The task tried to acquire a resource that it or an enclosing task already holds, so it would wait forever.
     public static let selfDeadlock = Self(rawValue: 9)
     /// The parent's 32-bit counter of sequence numbers is about to overflow; a fresh path is needed.
     public static let sequenceExhausted = Self(rawValue: 10)
-    /// A member of a barrier has gone before all were there, and the barrier was to be broken by that.
+    /// A member left the barrier before all members had arrived, and the barrier is configured to break in that case.
     public static let barrierBroken = Self(rawValue: 11)
 }
 
 extension ZooKeeperError.Code: CustomStringConvertible {
-    /// The field's name of the code, with its number where it has no name.
+    /// The conventional name of the code, such as `NoNode`, or its number if the code is unknown.
     public var description: String { Self.names[self]?.name ?? "error \(rawValue)" }
 
-    /// A sentence for people.
+    /// A human-readable explanation of the code.
     public var explanation: String { Self.names[self]?.sentence ?? "the server answered with error \(rawValue)" }
 
     private static let names: [Self: (name: String, sentence: String)] = [

@@ -1,6 +1,6 @@
-/// Why a key, a certificate, a login or a handshake cannot be used. Never contains a secret.
+/// An error about a key, certificate, login or handshake. It never contains a secret.
 package struct SecurityError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// One sentence without a full stop.
+    /// The error message, as one sentence without a final full stop.
     package let description: String
 
     package init(_ description: String) { self.description = description }

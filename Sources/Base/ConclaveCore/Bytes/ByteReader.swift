@@ -1,7 +1,7 @@
-/// A cursor over received bytes: big-endian, bounded, without copying.
+/// A bounds-checked cursor that reads big-endian values from a byte array without copying the array.
 ///
-/// Reading past the end or meeting a length that cannot be right throws and never allocates: strings, buffers and vectors are
-/// checked against the bytes that are really there before anything is reserved for them.
+/// Reading past the end or finding an invalid length throws. The lengths of strings, buffers and vectors are checked
+/// against the remaining bytes before any memory is allocated for them.
 @usableFromInline
 package struct ByteReader: Sendable {
     @usableFromInline package let bytes: [UInt8]
@@ -37,7 +37,7 @@ package struct ByteReader: Sendable {
         return bytes[offset]
     }
 
-    /// 0 is false, anything else true.
+    /// Reads one byte as a Boolean, where any value other than 0 is true.
     @inlinable
     package mutating func readBool() throws(DecodingError) -> Bool { try readByte() != 0 }
 
@@ -65,7 +65,7 @@ package struct ByteReader: Sendable {
         offset += count
     }
 
-    /// Where a buffer or string lies within `bytes`; `nil` for null (length -1).
+    /// Reads a length-prefixed buffer or string, and returns its range within `bytes`, or `nil` for null (length -1).
     @inlinable @inline(__always)
     package mutating func readRange() throws(DecodingError) -> Range<Int>? {
         let length = try readInt32()
@@ -79,17 +79,17 @@ package struct ByteReader: Sendable {
         return range
     }
 
-    /// A copy of a buffer; `nil` for null.
+    /// Reads a length-prefixed buffer and returns a copy, or `nil` for null.
     @inlinable
     package mutating func readBuffer() throws(DecodingError) -> [UInt8]? {
         guard let range = try readRange() else { return nil }
         return Array(bytes[range])
     }
 
-    /// A string; `nil` for null; bytes that are not UTF-8 throw.
+    /// Reads a length-prefixed string, or `nil` for null. Throws if the bytes are not valid UTF-8.
     package mutating func readString() throws(DecodingError) -> String? {
         guard let range = try readRange() else { return nil }
-        // The standard library's check is generic and slow; ASCII needs none.
+        // Skip the standard library's slow, generic UTF-8 validation for pure ASCII.
         if isASCII(range) { return String(decoding: bytes[range], as: UTF8.self) }
         guard let text = String(validating: bytes[range], as: UTF8.self) else { throw .notUTF8 }
         return text
@@ -101,10 +101,10 @@ package struct ByteReader: Sendable {
         return all < 0x80
     }
 
-    /// The number of elements of a vector; null counts as none.
+    /// Reads the element count of a vector. A null vector counts as empty.
     ///
-    /// - Parameter minimumElementBytes: what one element takes at the least, so that a count that cannot fit is refused
-    ///   before anything is allocated.
+    /// - Parameter minimumElementBytes: the smallest encoded size of one element. It is used to reject an impossible
+    ///   count before anything is allocated.
     @inlinable
     package mutating func readCount(minimumElementBytes: Int) throws(DecodingError) -> Int {
         let count = try readInt32()
@@ -122,11 +122,11 @@ package struct ByteReader: Sendable {
 package enum DecodingError: Error, Equatable, Sendable {
     /// The bytes end in the middle of a value.
     case cut
-    /// A length or count is negative or larger than what is there.
+    /// A length or count is negative or exceeds the remaining bytes.
     case badLength(Int32)
     case notUTF8
-    /// A value that must be there is null.
+    /// The named field is required but null.
     case null(String)
-    /// A value is not one that the field may have.
+    /// A field has a value that is not allowed.
     case invalid(String)
 }

@@ -1,4 +1,4 @@
-/// Bytes being written: big-endian, growing at the end.
+/// A growable byte buffer to which values are appended in big-endian order.
 @usableFromInline
 package struct ByteWriter: Sendable {
     @usableFromInline package var bytes: [UInt8]
@@ -27,7 +27,7 @@ package struct ByteWriter: Sendable {
     @inlinable
     package mutating func writeInt64(_ value: Int64) { writeWords(value.bigEndian) }
 
-    /// The memory of a number, or of a tuple of numbers without padding. Cost: one look at the buffer's room.
+    /// Appends the raw memory of an integer, or of a tuple of integers without padding, with a single capacity check.
     @inlinable
     package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words) {
         // SAFETY: The buffer has exactly the size of the words, which fill it.
@@ -38,7 +38,7 @@ package struct ByteWriter: Sendable {
         }
     }
 
-    /// The same, and then some bytes.
+    /// Appends the raw memory of `words` followed by `tail`, with a single capacity check.
     @inlinable
     package mutating func writeWords<Words: BitwiseCopyable>(_ words: Words, then tail: Span<UInt8>) {
         let size = MemoryLayout<Words>.size
@@ -55,11 +55,11 @@ package struct ByteWriter: Sendable {
         }
     }
 
-    /// Bytes without a length.
+    /// Appends bytes without a length prefix.
     @inlinable
     package mutating func writeRaw(_ value: some Sequence<UInt8>) { bytes.append(contentsOf: value) }
 
-    /// A length and that many bytes; null as -1.
+    /// Appends a length-prefixed buffer. `nil` is written as the length -1.
     @inlinable
     package mutating func writeBuffer(_ value: [UInt8]?) {
         guard let value else { return writeInt32(-1) }
@@ -82,7 +82,7 @@ package struct ByteWriter: Sendable {
         writeWords(Int32(value.utf8.count).bigEndian, then: value.utf8.span)
     }
 
-    /// Writes a place holder for a length and returns where it is; see ``closeLength(at:)``.
+    /// Appends a placeholder for a length prefix, and returns the offset to pass to ``closeLength(at:)``.
     @inlinable
     package mutating func openLength() -> Int {
         writeInt32(0)

@@ -1,5 +1,5 @@
 extension Span<UInt8> {
-    /// Cost: eight bytes a step, from the end, where paths differ.
+    /// Compares two spans eight bytes at a time. It starts at the end, because paths usually share a prefix.
     package func hasSameBytes(as other: Span<UInt8>) -> Bool {
         guard count == other.count else { return false }
         guard count >= 8 else {
@@ -14,11 +14,11 @@ extension Span<UInt8> {
         return word(at: 0) == other.word(at: 0)
     }
 
-    /// Eight bytes, the first of them the lowest.
+    /// Loads the eight bytes at `index` as a little-endian integer.
     @inline(__always)
     func word(at index: Int) -> UInt64 {
         precondition(index >= 0 && index <= count &- 8, "a word outside of its bytes")
-        // SAFETY: The bounds have just been checked, and any bytes are a number.
+        // SAFETY: The precondition has checked the bounds, and every bit pattern is a valid `UInt64`.
         return UInt64(littleEndian: unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self))
     }
 }

@@ -16,7 +16,8 @@ package struct Adler32: Equatable, Sendable {
         while index < bytes.count {
             let stop = min(index + 5552, bytes.count)
             while stop &- index >= 8 {
-                // Four bytes lie 16 bits apart in each half. A multiplication adds them up in the highest 16 bits, each by its weight.
+                // `even` and `odd` each hold four of the eight bytes in 16-bit lanes. One multiplication accumulates
+                // the weighted sum of the four lanes in the top 16 bits.
                 let word = bytes.word(at: index)
                 let (even, odd) = (word & 0x00FF_00FF_00FF_00FF, word &>> 8 & 0x00FF_00FF_00FF_00FF)
                 let weighted = even &* 0x0008_0006_0004_0002 &+ odd &* 0x0007_0005_0003_0001

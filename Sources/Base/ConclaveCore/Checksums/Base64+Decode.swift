@@ -1,5 +1,5 @@
 extension Base64 {
-    /// Reads base64 with or without its padding; `nil` if something else is in it, blanks included.
+    /// Decodes Base64 with or without padding. Returns `nil` for invalid input, including any whitespace.
     package static func decode(_ text: String) -> [UInt8]? {
         let characters = Array(text.utf8)
         let padding = characters.reversed().prefix { $0 == UInt8(ascii: "=") }.count

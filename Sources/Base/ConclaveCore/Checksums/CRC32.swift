@@ -1,7 +1,7 @@
-/// The checksum that node digests are made of: CRC-32 with the polynomial of IEEE 802.3, reflected.
+/// The checksum used for node digests: CRC-32 with the reflected IEEE 802.3 polynomial.
 ///
-/// 32 bytes a step by tables. Source: Kounavis, Berry: A Systematic Approach to Building High Performance Software-Based
-/// CRC Generators (2005), "slicing".
+/// Lookup tables process 32 bytes per step. Source: the "slicing" method in Kounavis, Berry: A Systematic Approach to
+/// Building High Performance Software-Based CRC Generators (2005).
 @usableFromInline
 package struct CRC32: Equatable, Sendable {
     @usableFromInline var state: UInt32
@@ -9,7 +9,7 @@ package struct CRC32: Equatable, Sendable {
     @inlinable
     package init() { state = 0xFFFF_FFFF }
 
-    /// Goes on where another computation had the given value.
+    /// Continues an earlier computation whose checksum so far was `value`.
     @inlinable
     package init(resuming value: UInt32) { state = ~value }
 
@@ -19,12 +19,13 @@ package struct CRC32: Equatable, Sendable {
     package mutating func update(_ bytes: Span<UInt8>) {
         let tables = Self.tables.span
         var (crc, index) = (state, 0)
-        /// What four bytes add, which lie so far after the index.
+        /// Returns the checksum contribution of the four bytes at `index + offset`, when `following` more bytes follow
+        /// them in this step.
         @inline(__always)
         func four(at offset: Int, after crc: UInt32 = 0, before following: Int) -> UInt32 {
             @inline(__always)
             func one(_ lane: Int) -> UInt32 {
-                // SAFETY: The loops below ask only for bytes that their conditions have found to be there.
+                // SAFETY: The conditions of the loops below guarantee that every requested byte is within bounds.
                 let byte = unsafe bytes[unchecked: index &+ offset &+ lane]
                 return Self.share(
                     byte ^ UInt8(truncatingIfNeeded: crc &>> (8 &* lane)), before: following &+ 3 &- lane, tables)
@@ -32,7 +33,7 @@ package struct CRC32: Equatable, Sendable {
             return one(0) ^ one(1) ^ one(2) ^ one(3)
         }
         while bytes.count &- index >= 32 {
-            // Only the first four wait for the step before.
+            // Only the first four bytes depend on the previous CRC, so the other lookups need not wait for it.
             var rest = four(at: 28, before: 0) ^ four(at: 24, before: 4) ^ four(at: 20, before: 8)
             rest ^= four(at: 16, before: 12) ^ four(at: 12, before: 16) ^ four(at: 8, before: 20)
             crc = rest ^ four(at: 4, before: 24) ^ four(at: 0, after: crc, before: 28)
@@ -49,10 +50,11 @@ package struct CRC32: Equatable, Sendable {
         state = crc
     }
 
-    /// Adds a node's stat as digests have it: 60 bytes, big-endian.
+    /// Adds a node's metadata to the checksum, in the 60-byte big-endian layout that node digests use.
     package mutating func update(_ stat: StoredStat) {
         let tables = Self.tables.span
-        /// Zeros add nothing, and most numbers of a stat begin with them.
+        /// Returns the checksum contribution of an integer. It skips leading zero bytes, which contribute nothing and
+        /// are common in node metadata.
         @inline(__always)
         func int(_ value: UInt32, before following: Int) -> UInt32 {
             guard value != 0 else { return 0 }
@@ -76,10 +78,10 @@ package struct CRC32: Equatable, Sendable {
         state = crc ^ long(stat.owner, before: 0)
     }
 
-    /// What a byte adds to the checksum if so many follow it.
+    /// Returns the checksum contribution of a byte that is followed by `following` more bytes.
     @inline(__always)
     private static func share(_ byte: UInt8, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
-        // SAFETY: There are 32 tables of 256 entries, and no caller has more than 31 bytes follow.
+        // SAFETY: There are 32 tables of 256 entries, and no caller passes a `following` above 31.
         unsafe tables[unchecked: following &* 256 &+ Int(byte)]
     }
 

@@ -1,6 +1,7 @@
-/// How the `digest` scheme makes an identity of `user:password`. Servers and lists that were written before have to agree.
+/// The hash with which the `digest` scheme derives an identity from `user:password`. All servers and all existing ACLs
+/// must use the same algorithm.
 public enum DigestAlgorithm: String, CaseIterable, Sendable {
-    /// What Apache's servers use unless told otherwise.
+    /// SHA-1, which is Apache ZooKeeper's default.
     case sha1 = "SHA1"
     /// SHA-2 with 256 bits.
     case sha256 = "SHA-256"
@@ -9,7 +10,7 @@ public enum DigestAlgorithm: String, CaseIterable, Sendable {
     /// SHA-2 with 512 bits.
     case sha512 = "SHA-512"
 
-    /// Finds an algorithm by the name that Java gives it, in any case.
+    /// Looks up an algorithm by its Java name, ignoring case.
     package init?(name: String) {
         let name = name.uppercased()
         guard let found = Self(rawValue: ["SHA", "SHA-1"].contains(name) ? "SHA1" : name) else { return nil }
@@ -28,7 +29,8 @@ public enum DigestAlgorithm: String, CaseIterable, Sendable {
 
 /// The identity that the `digest` scheme gives to `user:password`.
 package enum DigestIdentity {
-    /// `user:base64(hash of user:password)`; the user is what stands before the first colon.
+    /// Returns `user:base64(hash of user:password)`, where the user is the part of the credential before the first
+    /// colon.
     package static func make(credential: [UInt8], _ algorithm: DigestAlgorithm = .sha1) -> String {
         let user = credential.prefix { $0 != UInt8(ascii: ":") }
         return String(decoding: user, as: UTF8.self) + ":" + Base64.encode(algorithm.hash(credential))

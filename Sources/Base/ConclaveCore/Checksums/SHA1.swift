@@ -1,8 +1,8 @@
-/// The hash of the `digest` scheme: user name and password become an identity through it.
+/// SHA-1, with which the `digest` scheme derives an identity from a user name and password.
 ///
-/// Source: FIPS 180-4, section 6.1. Kept for the protocol's sake; not a safe way to store passwords.
+/// The protocol requires this hash, but it is not a safe way to store passwords. Source: FIPS 180-4, section 6.1.
 package enum SHA1 {
-    /// 20 bytes.
+    /// Returns the 20-byte hash of a message.
     package static func hash(_ message: [UInt8]) -> [UInt8] {
         var state: [UInt32] = [0x6745_2301, 0xEFCD_AB89, 0x98BA_DCFE, 0x1032_5476, 0xC3D2_E1F0]
         var padded = message

@@ -1,17 +1,17 @@
-/// The hashes that followed SHA-1. Source: FIPS 180-4, sections 5.3 and 6.2 to 6.5.
+/// The SHA-2 family of hash functions. Source: FIPS 180-4, sections 5.3 and 6.2 to 6.5.
 package enum SHA2 {
-    /// SHA-256: 32 bytes.
+    /// Returns the 32-byte SHA-256 hash of a message.
     package static func hash256(_ message: [UInt8]) -> [UInt8] {
         let rotations = Rotations(majority: (2, 13, 22), choice: (6, 11, 25), early: (7, 18, 3), late: (17, 19, 10))
         return hash(message, initial: roots[..<8].map { UInt32($0 >> 32) }, rounds: 64, rotations) { UInt32($0 >> 32) }
     }
 
-    /// SHA-384: 48 bytes.
+    /// Returns the 48-byte SHA-384 hash of a message.
     package static func hash384(_ message: [UInt8]) -> [UInt8] {
         Array(hash(message, initial: Array(roots[8...]), rounds: 80, long) { $0 }.prefix(48))
     }
 
-    /// SHA-512: 64 bytes.
+    /// Returns the 64-byte SHA-512 hash of a message.
     package static func hash512(_ message: [UInt8]) -> [UInt8] {
         hash(message, initial: Array(roots[..<8]), rounds: 80, long) { $0 }
     }
@@ -19,13 +19,16 @@ package enum SHA2 {
     private static let long = Rotations(
         majority: (28, 34, 39), choice: (14, 18, 41), early: (1, 8, 7), late: (19, 61, 6))
 
-    /// By how many bits the words are rotated; the last number of `early` and `late` is a shift.
+    /// The bit counts of the rotations in the four sigma functions. The last count of `early` and `late` is a shift
+    /// instead.
     private struct Rotations {
         typealias Three = (Int, Int, Int)
         let majority, choice, early, late: Three
     }
 
-    /// - Parameter constant: makes a word of one of the ``constants``.
+    /// Computes a SHA-2 hash with 32-bit or 64-bit words.
+    ///
+    /// - Parameter constant: converts one of the 64-bit round ``constants`` to the word size.
     private static func hash<Word: FixedWidthInteger & UnsignedInteger>(
         _ message: [UInt8], initial: [Word], rounds: Int, _ rotations: Rotations, _ constant: (UInt64) -> Word
     ) -> [UInt8] {
@@ -33,7 +36,7 @@ package enum SHA2 {
         let (blockBytes, lengthBytes) = (16 * wordBytes, 2 * wordBytes)
         var padded = message
         padded.append(0x80)
-        // The length takes 8 bytes; longer ones are no messages that this is given.
+        // Any real message length fits in 8 bytes, so the upper half of a 16-byte length field is always zero.
         while padded.count % blockBytes != blockBytes - lengthBytes { padded.append(0) }
         padded += [UInt8](repeating: 0, count: lengthBytes - 8)
         for shift in stride(from: 56, through: 0, by: -8) {
@@ -83,7 +86,7 @@ package enum SHA2 {
         rotate(word, counts.0) ^ rotate(word, counts.1) ^ rotate(word, counts.2)
     }
 
-    /// Fractions of the square roots of the first 16 primes, 64 bits of each.
+    /// The initial hash values: the first 64 fractional bits of the square roots of the first 16 primes.
     private static let roots: [UInt64] = [
         0x6A09_E667_F3BC_C908, 0xBB67_AE85_84CA_A73B, 0x3C6E_F372_FE94_F82B, 0xA54F_F53A_5F1D_36F1,
         0x510E_527F_ADE6_82D1, 0x9B05_688C_2B3E_6C1F, 0x1F83_D9AB_FB41_BD6B, 0x5BE0_CD19_137E_2179,
@@ -91,7 +94,7 @@ package enum SHA2 {
         0x6733_2667_FFC0_0B31, 0x8EB4_4A87_6858_1511, 0xDB0C_2E0D_64F9_8FA7, 0x47B5_481D_BEFA_4FA4,
     ]
 
-    /// Fractions of the cube roots of the first 80 primes.
+    /// The round constants: the first 64 fractional bits of the cube roots of the first 80 primes.
     private static let constants: [UInt64] = [
         0x428A_2F98_D728_AE22, 0x7137_4491_23EF_65CD, 0xB5C0_FBCF_EC4D_3B2F, 0xE9B5_DBA5_8189_DBBC,
         0x3956_C25B_F348_B538, 0x59F1_11F1_B605_D019, 0x923F_82A4_AF19_4F9B, 0xAB1C_5ED5_DA6D_8118,

@@ -1,13 +1,14 @@
-/// Durations in any one unit, counted in fixed buckets: 32 for each power of two.
+/// A histogram of durations, with 32 buckets for each power of two. The caller chooses the unit.
 @usableFromInline
 package struct Histogram: Sendable {
-    /// What is longer counts as this: twelve days of microseconds, or 18 minutes of nanoseconds.
+    /// Longer durations are clamped to this value, which is twelve days in microseconds or 18 minutes in nanoseconds.
     package static let longest: Int64 = 1 << 40
 
     package private(set) var sum: Int64 = 0
     package private(set) var maximum: Int64 = 0
     private var shortest = Histogram.longest
-    /// Durations of 0 are in no bucket: most reads of a server are such, and cost one increment.
+    /// The number of zero durations. Most reads on a server are measured as zero, so these bypass the buckets and cost
+    /// only one increment.
     @usableFromInline var zeros: Int
     private var others = 0
     private var buckets: [Int] = []
@@ -18,15 +19,15 @@ package struct Histogram: Sendable {
     package var minimum: Int64 { others == 0 || zeros > 0 ? 0 : shortest }
     package var mean: Double { Double(sum) / Double(max(1, count)) }
 
-    /// What is less than 0 counts as 0.
+    /// Records a duration. A negative duration counts as zero.
     @inlinable
     package mutating func record(_ duration: Int64) {
         if duration > 0 { add(duration) } else { zeros &+= 1 }
     }
 
-    /// The duration that this share of all does not exceed, too high by a 32nd at most; `nil` if there are none.
+    /// Returns the quantile `share` (0 to 1), overestimated by at most 1/32, or `nil` if there are no samples.
     ///
-    /// - Parameter earlier: a copy from before. What it has counted is left out.
+    /// - Parameter earlier: an earlier copy of this histogram, whose samples are excluded.
     package func percentile(_ share: Double, since earlier: Histogram = Histogram()) -> Int64? {
         guard count > earlier.count else { return nil }
         var rank = Int((Double(count - earlier.count) * share).rounded(.up)) - (zeros - earlier.zeros)
@@ -49,7 +50,7 @@ package struct Histogram: Sendable {
         maximum = max(maximum, value)
     }
 
-    /// The six highest bits of a value, and how many follow them.
+    /// Computes a value's bucket index from its six most significant bits and the number of remaining bits.
     private static func bucket(of value: Int64) -> Int {
         let shift = max(0, 58 - value.leadingZeroBitCount)
         return shift * 32 + Int(value >> shift)

@@ -1,6 +1,6 @@
-/// A queue with constant-time ends that reuses its storage.
+/// A queue in a circular buffer, with amortised constant-time appends and constant-time removal at both ends.
 ///
-/// Grows by doubling; whoever owns one bounds what goes in.
+/// The capacity doubles as needed and has no limit, so the owner must bound the number of elements.
 @usableFromInline
 package struct RingBuffer<Element>: Sequence {
     @usableFromInline var slots: [Element?] = []
@@ -19,12 +19,12 @@ package struct RingBuffer<Element>: Sequence {
     @inlinable
     package var last: Element? { count == 0 ? nil : slots[(head + count - 1) & (slots.count - 1)] }
 
-    /// The element `offset` places behind the first; the offset must be below `count`.
+    /// The element at `offset` from the front. The offset must be less than `count`.
     @inlinable
     package subscript(offset: Int) -> Element {
         @inline(__always) _read {
             precondition(offset >= 0 && offset < count, "an element outside of its queue")
-            // Cannot be nil: the places from `head` on, `count` of them, are filled.
+            // The unwrap cannot fail, because the `count` slots starting at `head` are all filled.
             yield slots[(head &+ offset) & (slots.count &- 1)]!
         }
     }
@@ -39,17 +39,17 @@ package struct RingBuffer<Element>: Sequence {
     @inlinable
     package mutating func popFirst() -> Element? {
         guard count > 0 else { return nil }
-        // Moved out, not copied: elements may be large and refer to many things.
+        // Move the element out instead of copying it, because it may be large and hold many references.
         let element = slots[head].take()
         head = (head + 1) & (slots.count - 1)
         count -= 1
         return element
     }
 
-    /// Takes out the first element if it is the one that is meant.
+    /// Removes and returns the first element if it satisfies the predicate.
     @inlinable
     package mutating func popFirst(where isMeant: (borrowing Element) -> Bool) -> Element? {
-        // Cannot be nil: there is a first element.
+        // The unwrap cannot fail, because the slot at `head` is filled whenever `count` is positive.
         guard count > 0, isMeant(slots[head]!) else { return nil }
         return popFirst()
     }

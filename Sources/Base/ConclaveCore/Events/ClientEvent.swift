@@ -1,21 +1,21 @@
-/// Something that has happened to a client's session or its connection, for logs and metrics.
+/// An event about a client's session or connection, for logs and metrics.
 public struct ClientEvent: Hashable, Sendable {
-    /// What has happened. An open set: later releases may tell of more.
+    /// The kind of a client event. Later releases may add more kinds.
     public struct Kind: RawRepresentable, Hashable, Sendable {
-        /// A name for metrics.
+        /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
-        /// Takes the name.
+        /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
     }
 
-    /// What has happened.
+    /// The kind of event.
     public let kind: Kind
-    /// The server concerned, as `host:port` of the connect string.
+    /// The server that the event concerns, as its `host:port` in the connect string.
     public let server: String?
-    /// The session, once there is one.
+    /// The session's id, or `nil` before a session has been established.
     public let session: SessionID?
-    /// Why it has happened: a sentence for people, on one line.
+    /// A human-readable explanation on one line.
     public let reason: String?
 
     /// Makes an event. Control characters in its texts are replaced.
@@ -28,34 +28,34 @@ public struct ClientEvent: Hashable, Sendable {
 }
 
 extension ClientEvent.Kind {
-    /// The client tries a server.
+    /// The client is starting an attempt to connect to a server.
     public static let connecting = Self(rawValue: "connecting")
-    /// That server could not be reached or gave no session; the client goes on looking.
+    /// A server was unreachable or did not grant a session. The client keeps trying.
     public static let attemptFailed = Self(rawValue: "attemptFailed")
-    /// The session has begun.
+    /// The session has been established for the first time.
     public static let connected = Self(rawValue: "connected")
-    /// The session goes on with another connection.
+    /// The session has been resumed on a new connection.
     public static let reconnected = Self(rawValue: "reconnected")
     /// Connected to a server that has lost its quorum.
     public static let readOnly = Self(rawValue: "readOnly")
-    /// The connection is gone; the client looks for another one.
+    /// The connection is lost, and the client is reconnecting.
     public static let connectionLost = Self(rawValue: "connectionLost")
-    /// No answer came for so long that the session may have ended: whatever it holds counts as lost.
+    /// No reply has arrived for so long that the session may have expired. Its locks and leases count as lost.
     public static let holdLapsed = Self(rawValue: "holdLapsed")
-    /// The session lives after all and can hold something again.
+    /// After ``holdLapsed``, the session has turned out to be alive and can acquire locks again.
     public static let holdRestored = Self(rawValue: "holdRestored")
-    /// The session has expired. Nothing follows.
+    /// The session has expired. This is the last event.
     public static let expired = Self(rawValue: "expired")
-    /// The client was closed. Nothing follows.
+    /// The client was closed. This is the last event.
     public static let closed = Self(rawValue: "closed")
-    /// The server has refused the credentials. Nothing follows.
+    /// The server rejected the credentials. This is the last event.
     public static let authenticationFailed = Self(rawValue: "authenticationFailed")
-    /// No server has given a session in time. Nothing follows.
+    /// No server granted a session within the connect timeout. This is the last event.
     public static let unreachable = Self(rawValue: "unreachable")
 }
 
 extension ClientEvent {
-    /// How much it matters.
+    /// The suggested log level for the event.
     public var level: EventLevel {
         switch kind {
         case .connecting: .debug
@@ -67,7 +67,7 @@ extension ClientEvent {
 }
 
 extension ClientEvent: CustomStringConvertible {
-    /// A sentence on one line.
+    /// A one-line description for logs.
     public var description: String {
         let server = server ?? "a server"
         let session = session.map { "session \($0)" } ?? "the session"

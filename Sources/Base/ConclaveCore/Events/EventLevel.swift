@@ -1,19 +1,19 @@
-/// How much an event matters to whoever operates the program.
+/// The severity of an event.
 ///
 /// The raw values are names of levels in swift-log: `Logger.Level(rawValue: event.level.rawValue)`.
 public enum EventLevel: String, Hashable, Sendable, CaseIterable {
-    /// Routine, of interest while something is looked into.
+    /// A routine event that is useful only for debugging.
     case debug
-    /// Notable, and as it should be.
+    /// A notable event in normal operation.
     case info
     /// A problem that the program deals with by itself.
     case warning
-    /// A problem that somebody has to deal with.
+    /// A problem that needs an operator's attention.
     case error
 }
 
 extension EventLevel: Comparable {
-    /// The one that matters less is the smaller one.
+    /// Orders levels by increasing severity.
     public static func < (left: EventLevel, right: EventLevel) -> Bool { left.rank < right.rank }
 
     private var rank: Int {

@@ -1,25 +1,25 @@
-/// Something that has happened to a server, for logs and metrics.
+/// An event on a server, for logs and metrics.
 ///
 /// It contains paths of files, zxids, session ids and addresses, never the data of nodes or credentials.
 public struct ServerEvent: Hashable, Sendable {
-    /// What has happened. An open set: later releases may tell of more.
+    /// The kind of a server event. Later releases may add more kinds.
     public struct Kind: RawRepresentable, Hashable, Sendable {
-        /// A name for metrics.
+        /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
-        /// Takes the name.
+        /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
     }
 
-    /// What has happened.
+    /// The kind of event.
     public let kind: Kind
-    /// How much it matters.
+    /// The severity of the event.
     public let level: EventLevel
-    /// A sentence for people, on one line.
+    /// A human-readable message on one line.
     public let message: String
-    /// How long it took, for ``Kind/snapshotWritten`` and ``Kind/diskSlow``.
+    /// The duration of the operation, for ``Kind/snapshotWritten`` and ``Kind/diskSlow``.
     public let duration: Duration?
-    /// The server's number in its ensemble; `nil` if it is standalone.
+    /// The server's id in its ensemble, or `nil` for a standalone server.
     public let server: ServerID?
 
     /// Makes an event. Control characters in the message are replaced.
@@ -34,34 +34,36 @@ public struct ServerEvent: Hashable, Sendable {
         self.server = server
     }
 
-    /// The same event, of that server.
+    /// Returns a copy of the event that is attributed to the given server.
     package func from(_ server: ServerID?) -> ServerEvent {
         ServerEvent(level, message, kind, duration: duration, server: server)
     }
 }
 
 extension ServerEvent.Kind {
-    /// The server looks for a leader.
+    /// The server has no leader and is taking part in an election.
     public static let looking = Self(rawValue: "looking")
     /// The server leads its ensemble and serves clients.
     public static let leading = Self(rawValue: "leading")
     /// The server follows a leader and serves clients.
     public static let following = Self(rawValue: "following")
-    /// The server leads or follows no longer; the message has the reason.
+    /// The server has stopped leading or following. The message gives the reason.
     public static let roleLost = Self(rawValue: "roleLost")
-    /// The server serves clients from now on, in whatever role.
+    /// The server has started to serve clients, in any role.
     public static let serving = Self(rawValue: "serving")
-    /// The server has been stopped. Nothing follows.
+    /// The server has been stopped. This is the last event.
     public static let stopped = Self(rawValue: "stopped")
-    /// The disk has failed, and the server has ended. Nothing follows.
+    /// The server has stopped because of a disk failure. This is the last event.
     public static let failed = Self(rawValue: "failed")
-    /// The server's files are damaged or gone. It has no vote until the others have brought it up to date.
+    /// The server's files are corrupt or missing. It does not vote until it has restored its data from the other
+    /// servers.
     public static let healing = Self(rawValue: "healing")
-    /// The server has its data back, and votes again.
+    /// The server has restored its data and votes again.
     public static let healed = Self(rawValue: "healed")
-    /// The others cannot heal the server. The message says what to do, and comes again every minute.
+    /// The server cannot restore its data from the other servers. The message tells the operator what to do, and is
+    /// repeated every minute.
     public static let cannotHeal = Self(rawValue: "cannotHeal")
-    /// A snapshot is on the disk.
+    /// A snapshot has been written to disk.
     public static let snapshotWritten = Self(rawValue: "snapshotWritten")
     /// A sync of the transaction log took longer than it should.
     public static let diskSlow = Self(rawValue: "diskSlow")
@@ -71,19 +73,19 @@ extension ServerEvent.Kind {
     public static let requestRefused = Self(rawValue: "requestRefused")
     /// A session has expired.
     public static let sessionExpired = Self(rawValue: "sessionExpired")
-    /// A TLS handshake or a login has failed, or somebody without an identity was turned away.
+    /// A TLS handshake or a login has failed, or an unauthenticated peer was rejected.
     public static let authenticationFailed = Self(rawValue: "authenticationFailed")
     /// The files with keys and certificates have changed, and new connections use them.
     public static let certificateReloaded = Self(rawValue: "certificateReloaded")
-    /// A certificate of this server ends within 14 days, or has ended.
+    /// One of this server's certificates has expired or will expire within 14 days.
     public static let certificateEnding = Self(rawValue: "certificateEnding")
-    /// A client gives everybody more than reading on a node, and `conclave.openNodes` is not `allow`.
+    /// A client has sent an ACL that grants everyone more than read access, and `conclave.openNodes` is not `allow`.
     public static let nodeOpen = Self(rawValue: "nodeOpen")
     /// Anything else that operators may want to know.
     public static let other = Self(rawValue: "other")
 }
 
 extension ServerEvent: CustomStringConvertible {
-    /// The message, with the server's number before it if it has one.
+    /// The message, prefixed with the server's id if the event has one.
     public var description: String { server.map { "server \($0): \(message)" } ?? message }
 }

@@ -1,16 +1,17 @@
-/// The name or the path of a node, as a key: equal only if the bytes are.
+/// A node's name or path that is compared and hashed by its bytes.
 ///
-/// Swift calls texts equal whose letters look alike (`é` as one character, or as a letter and an accent). For servers they
-/// are two nodes, so nothing that stands for nodes is told apart by `String`; a test of the house refuses it.
+/// Swift's `String` treats canonically equivalent text as equal, such as `é` as one scalar and as a letter plus an
+/// accent. Servers treat those as different nodes, so collections of nodes must not be keyed by `String`. A test in
+/// `Tests/Rules` enforces this.
 package struct NodeName: Sendable {
     package let text: String
 
     package init(_ text: String) { self.text = text }
 
-    /// The name of the node at a path.
+    /// Creates the name from the last component of a path.
     package init(ofNodeAt path: String) { text = String(decoding: NodePath(path).name, as: UTF8.self) }
 
-    /// Whether a text can be the name of a node: not empty, and without slashes.
+    /// Whether the text can be a single path component, meaning that it is not empty and has no slash.
     package var isPossible: Bool { !text.isEmpty && !text.utf8.contains(UInt8(ascii: "/")) }
 }
 
@@ -39,20 +40,21 @@ extension Set<NodeName> {
 }
 
 extension [String] {
-    /// In the order of their bytes, which no two nodes share.
+    /// Returns the names sorted by their UTF-8 bytes. Unlike `String`'s ordering, this never treats two different nodes
+    /// as equal.
     package func inByteOrder() -> [String] { sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) } }
 }
 
 extension String {
-    /// Whether the bytes are the same: what servers call the same node.
+    /// Returns whether both strings have the same UTF-8 bytes, which is how servers compare node names.
     package func isSameNode(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         var (left, right) = (self, other)
-        // SAFETY: The pointers do not leave the closures. The views of the strings are slower.
+        // SAFETY: The pointers do not leave the closures. They are used because comparing the `utf8` views is slower.
         return left.withUTF8 { left in right.withUTF8 { unsafe left.elementsEqual($0) } }
     }
 
-    /// The beginning that has at most so many bytes, cut between two characters of Unicode.
+    /// Returns the longest prefix that has at most `count` UTF-8 bytes and does not split a Unicode scalar.
     package func prefix(bytes count: Int) -> Substring {
         guard utf8.count > count else { return self[...] }
         var end = utf8.index(startIndex, offsetBy: count)

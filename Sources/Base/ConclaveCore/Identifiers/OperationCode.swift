@@ -1,6 +1,6 @@
-/// The number of an operation in request headers, transactions and multi headers.
+/// The opcode in a request header, transaction or multi header.
 ///
-/// An open set: a peer may send any number.
+/// This is a struct instead of an enum because a peer may send any number.
 @usableFromInline
 package struct OperationCode: RawRepresentable, Hashable, Sendable {
     @usableFromInline package let rawValue: Int32
@@ -8,8 +8,8 @@ package struct OperationCode: RawRepresentable, Hashable, Sendable {
     @inlinable
     package init(rawValue: Int32) { self.rawValue = rawValue }
 
-    /// Spelled out, and the constants computed, so that a `switch` over operations compiles to comparisons of numbers:
-    /// otherwise each case costs a call of the generic comparison of raw values.
+    /// Equality is written out, and the constants are computed properties, so that a `switch` compiles to integer
+    /// comparisons. Otherwise each case would call the generic `==` of `RawRepresentable`.
     @inlinable
     package static func == (left: OperationCode, right: OperationCode) -> Bool { left.rawValue == right.rawValue }
 
@@ -52,17 +52,19 @@ package struct OperationCode: RawRepresentable, Hashable, Sendable {
     @inlinable package static var error: OperationCode { OperationCode(rawValue: -1) }
 }
 
-/// Request numbers with a fixed meaning.
+/// The xids (request numbers) that have a fixed meaning.
 ///
-/// Source: constants of the reference client, but for ``confirmation``.
+/// Source: Apache ZooKeeper's client, except for ``confirmation`` and ``heartbeat``, which are Conclave extensions.
 @usableFromInline
 package enum ReservedXid {
     @inlinable package static var notification: Int32 { -1 }
     @inlinable package static var ping: Int32 { -2 }
     @inlinable package static var auth: Int32 { -4 }
     @inlinable package static var setWatches: Int32 { -8 }
-    /// A question of Conclave's clients: `PingConfirmation`.
+    /// The xid with which Conclave's client asks whether the server confirms pings with its leader; see
+    /// `PingConfirmation`.
     @inlinable package static var confirmation: Int32 { -16 }
-    /// The same question as a sign of life. Conclave's servers answer it at once, ahead of requests that wait for a commit.
+    /// The xid of the `PingConfirmation` request when it is sent as a heartbeat. Conclave's servers answer it
+    /// immediately, ahead of requests that wait for a commit.
     @inlinable package static var heartbeat: Int32 { -17 }
 }

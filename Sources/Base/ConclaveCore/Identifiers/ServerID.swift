@@ -5,7 +5,7 @@ public struct ServerID: RawRepresentable, Hashable, Sendable {
     /// The number as it travels on the wire, 8 bytes big-endian.
     public let rawValue: Int64
 
-    /// Takes the number as it travels on the wire.
+    /// Creates an id from its wire representation.
     @inlinable
     public init(rawValue: Int64) { self.rawValue = rawValue }
 }
@@ -22,6 +22,6 @@ extension ServerID: CustomStringConvertible {
 }
 
 extension ServerID: ExpressibleByIntegerLiteral {
-    /// The number, so that an id can be written as one.
+    /// Creates an id from an integer literal.
     public init(integerLiteral value: Int64) { self.init(rawValue: value) }
 }

@@ -1,26 +1,27 @@
-/// The identity of a client's session, given out by the server that created it.
+/// The id of a client's session, assigned by the server that created the session.
 ///
-/// An opaque 64-bit value: ids with the top bit set are ordinary sessions (servers with an id above 127 make them).
+/// It is an opaque 64-bit value. Ids with the top bit set are valid, and come from servers with an id above 127.
 public struct SessionID: RawRepresentable, Hashable, Sendable {
     /// The number as it travels on the wire; 0 stands for "no session".
     public let rawValue: Int64
 
-    /// Takes the number as it travels on the wire.
+    /// Creates an id from its wire representation.
     @inlinable
     public init(rawValue: Int64) { self.rawValue = rawValue }
 
-    /// No session: what a client sends to ask for a new one, and the owner of nodes that are not ephemeral.
+    /// The absence of a session. A client sends this to request a new session, and it is the owner of every
+    /// non-ephemeral node.
     public static let none = SessionID(rawValue: 0)
 }
 
 extension SessionID: Comparable {
-    /// Orders ids as unsigned numbers, for output that is the same in every run.
+    /// Orders ids as unsigned numbers, so that output can be sorted deterministically.
     public static func < (left: SessionID, right: SessionID) -> Bool {
         UInt64(bitPattern: left.rawValue) < UInt64(bitPattern: right.rawValue)
     }
 }
 
 extension SessionID: CustomStringConvertible {
-    /// Hexadecimal with `0x`, as the reference prints it.
+    /// The id in hexadecimal with a `0x` prefix, as Apache ZooKeeper prints it.
     public var description: String { "0x" + String(UInt64(bitPattern: rawValue), radix: 16) }
 }

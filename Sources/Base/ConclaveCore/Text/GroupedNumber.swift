@@ -1,5 +1,5 @@
 extension Int {
-    /// The number for people, with a comma between thousands: `1,048,575`.
+    /// The number formatted with commas as thousands separators, such as `1,048,575`.
     package var grouped: String {
         let digits = String(magnitude)
         var text = self < 0 ? "-" : ""

@@ -1,4 +1,4 @@
-/// Hosts as a configuration names them. Nothing is resolved.
+/// Classifies and formats the host strings in a configuration, without any name lookup.
 package enum HostText {
     package static func isWildcard(_ host: String) -> Bool { host == "0.0.0.0" || host == "::" }
 

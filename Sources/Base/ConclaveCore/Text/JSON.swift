@@ -6,13 +6,14 @@ package enum JSON: Sendable, Equatable {
     case number(Double)
     case string(String)
     case array([JSON])
-    /// Keys keep their order.
+    /// A JSON object, whose keys are written in the given order.
     case object([(key: String, value: JSON)])
 
-    /// On one line.
+    /// The value as compact JSON on one line.
     package var text: String { text(depth: nil) }
 
-    /// In the layout of Apache's admin server: probes search for `"error" : null`.
+    /// The value indented exactly as Apache's admin server does it, because health probes search for the text `"error"
+    /// : null`.
     package var indentedText: String { text(depth: 0) }
 
     package static func == (left: JSON, right: JSON) -> Bool { left.text == right.text }
@@ -23,7 +24,7 @@ package enum JSON: Sendable, Equatable {
         return result
     }
 
-    /// - Parameter depth: `nil` for one line without blanks.
+    /// Appends the value to `result` at the indentation level `depth`, or in compact form if `depth` is `nil`.
     private func write(into result: inout String, depth: Int?) {
         let blank = depth == nil ? "" : " "
         switch self {

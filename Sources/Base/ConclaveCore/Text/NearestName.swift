@@ -1,8 +1,9 @@
-/// Finds the name that somebody probably meant.
+/// Suggests the intended name for a misspelt one.
 package enum NearestName {
-    /// The candidate that differs least from a name, if it differs little enough to be a slip of the hand.
+    /// Returns the candidate closest to `name`, if it is close enough for the difference to be a typo.
     ///
-    /// Case does not count. Cost: product of the lengths for every candidate; only the first 64 characters are compared.
+    /// The comparison ignores case and uses only the first 64 characters. Cost: the product of the two lengths for each
+    /// candidate.
     package static func suggestion(for name: String, among candidates: some Sequence<String>) -> String? {
         let name = Array(name.lowercased().unicodeScalars.prefix(64))
         var best: (candidate: String, distance: Int)?
@@ -15,7 +16,7 @@ package enum NearestName {
         return best?.candidate
     }
 
-    /// How many characters must be put in, taken out, replaced or swapped with their neighbour.
+    /// Returns the edit distance, counting insertions, deletions, substitutions and swaps of adjacent characters.
     private static func distance(_ left: [Unicode.Scalar], _ right: [Unicode.Scalar]) -> Int {
         var beforeLast = Array(0...right.count)
         var last = beforeLast

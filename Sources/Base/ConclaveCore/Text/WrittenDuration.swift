@@ -1,12 +1,12 @@
-/// Lengths of time as people write them, in options and in timetables.
+/// Parses human-readable durations in command-line options and timetables.
 package enum WrittenDuration {
     private static let units: [(suffix: String, seconds: Double)] = [
         ("d", 86_400), ("h", 3600), ("m", 60), ("s", 1), ("ms", 0.001),
     ]
     private static let longestSeconds = 1e9
 
-    /// `500ms`, `5s`, `5` (seconds too), `1.5s`, `2m`, `1h`, `1d`, and several of them, the larger first: `1m30s`;
-    /// `nil` for anything else, negative ones included.
+    /// Parses a duration such as `500ms`, `1.5s`, `2m`, `1h` or `1d`. A bare number means seconds, and units can be
+    /// combined from largest to smallest, as in `1m30s`. Returns `nil` for anything else, including negative values.
     package static func parse(_ text: String) -> Duration? {
         if let seconds = number(text) { return duration(seconds) }
         var rest = text[...]

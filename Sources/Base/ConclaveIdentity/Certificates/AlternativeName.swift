@@ -1,13 +1,14 @@
-/// A subject alternative name (SAN) of a certificate. As an id of the scheme `x509` it is `DNS:shop.example`; no subject
-/// begins so.
+/// A subject alternative name (SAN) of a certificate. As an `x509` id it is written like `DNS:shop.example`, which
+/// cannot be confused with a subject name.
 package struct AlternativeName: Equatable, Sendable, CustomStringConvertible {
-    /// In the order in which they stand in for a missing subject.
+    /// The supported kinds of name, in order of preference for identifying a certificate that has no subject.
     package enum Kind: String, CaseIterable, Sendable { case uri, dns, email, ip }
 
     package let kind: Kind
     package let value: String
 
-    /// `nil` for other kinds, and for what is no text: two names must not become one.
+    /// Decodes a name. Returns `nil` for unsupported kinds and for bytes that are not printable ASCII, because
+    /// replacing such bytes could make two different names equal.
     init?(_ name: DER) {
         let bytes = Array(name.content)
         let kinds: [UInt8: Kind] = [DER.Tag.uri: .uri, DER.Tag.hostName: .dns, DER.Tag.email: .email]
@@ -23,7 +24,7 @@ package struct AlternativeName: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Reads what a person has written: `uri:spiffe://example.org/shop`.
+    /// Parses a name that a user has written, such as `uri:spiffe://example.org/shop`.
     init?(_ text: String) {
         let start = text.utf8.prefix { $0 != UInt8(ascii: ":") }
         guard let kind = Kind(rawValue: String(decoding: start, as: UTF8.self).lowercased()) else { return nil }

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// A second in UTC, in the years 0 to 9999.
+/// A UTC time with a resolution of one second, in the years 0 to 9999.
 package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
-    /// Since 1970.
+    /// The number of seconds since 1970.
     package let seconds: Int64
 
     package init(_ wall: WallTime) { seconds = wall.milliseconds / 1000 }
@@ -29,7 +29,7 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
 
     package static func < (left: Self, right: Self) -> Bool { left.seconds < right.seconds }
 
-    /// `2026-11-21 04:03:19 UTC`.
+    /// The time formatted like `2026-11-21 04:03:19 UTC`.
     package var description: String {
         let fields = fields
         return "\(fields[..<3].joined(separator: "-")) \(fields[3...].joined(separator: ":")) UTC"
@@ -40,7 +40,7 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
         return fields[0] < "2050" ? DER.make(DER.Tag.shortTime, Array(text[2...])) : DER.make(DER.Tag.longTime, text)
     }
 
-    /// Year, month, day, hour, minute, second.
+    /// The year, month, day, hour, minute and second, each padded to at least two digits.
     private var fields: [String] {
         let date = CalendarDay(second: seconds)
         let time = seconds - date.number * CalendarDay.seconds

@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// A certificate before it is signed, with ECDSA and SHA-256. Source: RFC 5280, 4.1 and 4.2.1.
+/// The contents of a certificate that is to be signed with ECDSA and SHA-256. Source: RFC 5280, 4.1 and 4.2.1.
 package struct CertificateDraft: Sendable {
     package enum Host: Equatable, Sendable {
         case name(String)
-        /// 4 or 16 bytes.
+        /// An IPv4 address of 4 bytes, or an IPv6 address of 16 bytes.
         case address([UInt8])
     }
 
     package enum Use: Equatable, Sendable {
-        /// Signs the certificates of servers and clients.
+        /// A CA, which signs the certificates of servers and clients.
         case authority
-        /// Accepts connections at these hosts, and dials other servers.
+        /// A server, which accepts connections under these host names and also connects to other servers as a TLS
+        /// client.
         case server([Host])
         case client
     }
@@ -22,16 +23,18 @@ package struct CertificateDraft: Sendable {
     private let use: Use
     private let validity: ClosedRange<CalendarTime>
 
-    /// - Parameter name: the subject is `CN=name`.
+    /// Creates a draft whose subject is `CN=name`.
     package init(name: String, use: Use, validity: ClosedRange<CalendarTime>) {
         self.name = name
         self.use = use
         self.validity = validity
     }
 
+    /// Encodes the certificate and signs it with `sign`.
+    ///
     /// - Parameters:
-    ///   - publicKey: a SubjectPublicKeyInfo that no other certificate has: the serial number is made of it.
-    ///   - issuer: `nil` for a certificate that signs itself.
+    ///   - publicKey: a SubjectPublicKeyInfo. It must be unique, because the serial number is derived from it.
+    ///   - issuer: the signing CA, or `nil` for a self-signed certificate.
     package func certificate(
         publicKey: [UInt8], issuer: Certificate?, sign: ([UInt8]) throws(SecurityError) -> [UInt8]
     ) throws(SecurityError) -> Certificate {
@@ -51,12 +54,12 @@ package struct CertificateDraft: Sendable {
 
     static let algorithm = DER.make(Tag.sequence, DER.make(Tag.identifier, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 4, 3, 2]))
 
-    /// The extension that names the key of a CA, if it has an identifier.
+    /// Returns the authority key identifier extension for `signer`, or no bytes if the signer has no key identifier.
     static func naming(signer: Certificate?) -> [UInt8] {
         signer?.keyIdentifier.map { field(.issuerKey, DER.make(Tag.sequence, DER.make(0x80, $0))) } ?? []
     }
 
-    /// The last numbers of the identifiers 2.5.29.x.
+    /// The X.509 extensions in use. Each raw value is the `x` in the extension's OID, 2.5.29.x.
     enum Extension: UInt8 {
         case subjectKey = 14
         case keyUsage = 15
@@ -74,11 +77,12 @@ package struct CertificateDraft: Sendable {
     private var restrictions: [UInt8] {
         switch use {
         case .authority:
-            // No authority below it; it signs certificates and revocation lists.
+            // The CA may sign certificates and revocation lists, and its path length of 0 forbids intermediate CAs.
             Self.field(.constraints, DER.make(Tag.sequence, Self.yes, DER.make(Tag.integer, [0])))
                 + Self.field(.keyUsage, DER.make(Tag.bits, [1, 0x06]))
         case .server(let hosts): Self.leaf(hosts, purposes: Self.accepting + Self.dialling)
-        // Without any host its common name would count as one, and a client named like a server could join the ensemble.
+        // Add a dummy host name. Without one, the common name would be treated as a host name, and a client named like
+        // a server could join the ensemble.
         case .client: Self.leaf([.name("client.invalid")], purposes: Self.dialling)
         }
     }

@@ -1,6 +1,6 @@
-/// One value in the encoding of certificates: `tag (1) | length (1 to 4) | content`.
+/// One DER-encoded value, as used in certificates: `tag (1 byte) | length (1 to 4 bytes) | content`.
 ///
-/// Reads one level at a time, so nesting costs no stack. Source: ITU-T X.690.
+/// Values are parsed one level at a time, so deep nesting cannot overflow the stack. Source: ITU-T X.690.
 struct DER {
     enum Tag {
         static let boolean: UInt8 = 0x01
@@ -30,10 +30,10 @@ struct DER {
 
     let tag: UInt8
     let content: ArraySlice<UInt8>
-    /// With tag and length.
+    /// The complete encoding, including the tag and the length.
     let whole: ArraySlice<UInt8>
 
-    /// Reads the value that the bytes begin with.
+    /// Parses the value at the start of `bytes`.
     init(_ bytes: ArraySlice<UInt8>) throws(SecurityError) {
         var rest = bytes
         guard let tag = rest.popFirst(), tag & 0x1F != 0x1F, let first = rest.popFirst() else { throw Self.malformed }
@@ -50,7 +50,7 @@ struct DER {
         whole = bytes[..<(rest.startIndex + length)]
     }
 
-    /// The values inside this one.
+    /// Parses the content as a list of nested values. Throws if there are fewer than `count`.
     func parts(atLeast count: Int = 0) throws(SecurityError) -> [DER] {
         var (parts, rest) = ([DER](), content)
         while !rest.isEmpty {
@@ -62,7 +62,8 @@ struct DER {
         return parts
     }
 
-    /// This value as a list of extensions or attributes: the content of each one's last part, by its identifier.
+    /// Parses this value as a list of extensions or attributes, and maps each entry's OID to the content of its last
+    /// field.
     func entries() throws(SecurityError) -> [String: ArraySlice<UInt8>] {
         var entries: [String: ArraySlice<UInt8>] = [:]
         for entry in try parts() {
@@ -72,10 +73,10 @@ struct DER {
         return entries
     }
 
-    /// An object identifier with dots: `2.5.4.3`.
+    /// Decodes this value as an object identifier in dotted form, such as `2.5.4.3`.
     func identifier() throws(SecurityError) -> String {
         guard tag == Tag.identifier, let last = content.last, last < 0x80 else { throw Self.malformed }
-        // Identifiers that are made of a UUID have a number of 128 bits.
+        // Use 128-bit components, because an OID that is derived from a UUID needs them.
         var numbers: [UInt128] = []
         var number: UInt128 = 0
         for byte in content {
@@ -89,7 +90,7 @@ struct DER {
         return numbers.map { String($0) }.joined(separator: ".")
     }
 
-    /// Writes a value whose content is the parts, one after the other.
+    /// Encodes a value whose content is the concatenation of `parts`.
     static func make(_ tag: UInt8, _ parts: [UInt8]...) -> [UInt8] {
         let content = Array(parts.joined())
         guard content.count >= 0x80 else { return [tag, UInt8(content.count)] + content }

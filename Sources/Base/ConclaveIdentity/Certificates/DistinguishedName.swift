@@ -1,13 +1,13 @@
-/// Subjects of certificates as text: the ids of the scheme `x509`.
+/// Formats certificate subjects as the text that serves as an id in the `x509` scheme.
 ///
-/// The form is that of Java's `X500Principal.getName()`, because lists that Apache's server has stored contain it. OpenSSL
-/// writes other text for the same name. Source: RFC 2253.
+/// The format matches Java's `X500Principal.getName()`, because ACLs stored by Apache ZooKeeper use that format.
+/// OpenSSL formats the same name differently. Source: RFC 2253.
 package enum DistinguishedName {
     private static let keywords = [
         "2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O",
         "2.5.4.11": "OU", "0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
     ]
-    /// Types that people may write by name, and that Java writes as a number.
+    /// Attribute types that users may write by name, but that Java formats as a numeric OID.
     private static let aliases: [String: (identifier: String, tag: UInt8)] = [
         "EMAILADDRESS": ("1.2.840.113549.1.9.1", DER.Tag.ascii), "SERIALNUMBER": ("2.5.4.5", DER.Tag.printable),
     ]
@@ -30,7 +30,8 @@ package enum DistinguishedName {
         return names.joined(separator: ",")
     }
 
-    /// `nil` for what is no text. Nothing is repaired: two names must not become one.
+    /// Decodes a string value, or returns `nil` if it is not valid text. Invalid bytes are not replaced, because that
+    /// could make two different names equal.
     private static func string(_ value: DER) -> String? {
         switch value.tag {
         case DER.Tag.utf8, DER.Tag.printable, DER.Tag.ascii, DER.Tag.general, DER.Tag.teletex:
@@ -57,11 +58,12 @@ package enum DistinguishedName {
         return String(decoding: text, as: UTF8.self)
     }
 
-    // MARK: From a person
+    // MARK: From user input
 
-    /// A name as a certificate's is written: `cn=alice, o="Ops, North"` becomes `CN=alice,O=Ops\, North`.
+    /// Normalises a name that a user has written to the format used for certificates. For example, `cn=alice, o="Ops,
+    /// North"` becomes `CN=alice,O=Ops\, North`.
     ///
-    /// - Returns: `nil` for what is neither such a name nor an ``AlternativeName``.
+    /// - Returns: `nil` if the text is neither a distinguished name nor an ``AlternativeName``.
     package static func canonical(_ text: String) -> String? {
         if let name = AlternativeName(text) { return name.description }
         var (rest, name) = (Array(text.utf8)[...], "")
@@ -93,7 +95,8 @@ package enum DistinguishedName {
         }
         guard let bytes = value(&rest), let text = String(validating: bytes, as: UTF8.self) else { return nil }
         if hasKeyword { return type + "=" + escaped(text) }
-        // The text of another type does not tell how a certificate encodes it.
+        // Only the aliases have a known DER string type. For any other attribute, the encoding cannot be derived from
+        // the text.
         return aliases[written].map { type + "=#" + DER.make($0.tag, bytes).hexDigits }
     }
 
@@ -101,7 +104,7 @@ package enum DistinguishedName {
         let isQuoted = rest.first == quote
         if isQuoted { rest.removeFirst() }
         var bytes: [UInt8] = []
-        // Without the blanks before a separator.
+        // The length of the value without unescaped trailing spaces.
         var meant = 0
         while let byte = rest.first, isQuoted || !isSeparator(byte) {
             rest.removeFirst()

@@ -20,16 +20,17 @@ package struct JavaKeyStore {
         fileprivate let protectedKey: [UInt8]
     }
 
-    /// The certificates that are entries of their own.
+    /// The certificates stored as trusted entries, as opposed to those in a private key's chain.
     package private(set) var trusted: [[UInt8]] = []
     package private(set) var entries: [Entry] = []
-    /// UTF-16, big-endian.
+    /// The store's password, encoded as big-endian UTF-16.
     private let password: [UInt8]
     private let hasPassword: Bool
 
     private static let hashBytes = 20
 
-    /// - Parameter password: without one the checksum is not looked at; certificates are no secret.
+    /// Parses a key store. Without a password the checksum is not verified, but the certificates are still readable
+    /// because they are not encrypted.
     package init(_ bytes: [UInt8], password: String?) throws(SecurityError) {
         self.password = (password ?? "").utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
         hasPassword = password != nil
@@ -42,7 +43,8 @@ package struct JavaKeyStore {
         throw SecurityError("the password opens its key, but the store has another one, or is corrupt")
     }
 
-    /// In PKCS8. Stored as `salt (20) | key XOR stream | check (20)`.
+    /// Decrypts an entry's private key and returns it in PKCS8 format. The stored layout is `salt (20 bytes) | key XOR
+    /// keystream | checksum (20 bytes)`.
     package func privateKey(of entry: Entry) throws(SecurityError) -> [UInt8] {
         let parts = try DER(entry.protectedKey[...]).parts(atLeast: 2)
         guard try parts[0].parts(atLeast: 1)[0].identifier() == "1.3.6.1.4.1.42.2.17.1.1" else {

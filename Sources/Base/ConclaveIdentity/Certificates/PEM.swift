@@ -4,9 +4,9 @@ import ConclaveCore
 package struct PEM {
     private let lines: [String]
 
-    /// `nil` if no block begins in the bytes.
+    /// Parses a PEM file. Returns `nil` if it has no `-----BEGIN` line.
     package init?(_ bytes: [UInt8]) {
-        // Blanks, carriage returns and a mark of byte order mean nothing.
+        // Discard spaces, carriage returns and any byte order mark.
         lines = bytes.split(separator: 0x0A).flatMap { Self.parted($0.filter { 0x21..<0x7F ~= $0 }) }
         guard lines.contains(where: { $0.hasPrefix("-----BEGIN") }) else { return nil }
     }
@@ -20,7 +20,7 @@ package struct PEM {
             throw SecurityError("its PRIVATE KEY is damaged")
         }
         let inside = lines[(start + 1)..<end].filter { !$0.isEmpty }
-        // The old form names its cipher in headers.
+        // The legacy format for encrypted keys names its cipher in header lines before the Base64 data.
         let headers = inside.prefix { $0.contains(":") }.map { $0.replacing(":", with: ": ") + "\n" }
         guard let key = Base64.decode(inside.dropFirst(headers.count).joined()) else {
             throw SecurityError("its PRIVATE KEY is damaged")
@@ -30,7 +30,8 @@ package struct PEM {
         return (text, kind == "ENCRYPTED" || !headers.isEmpty)
     }
 
-    /// The contents of all blocks with a label. One that is cut off is an error: the file may be half written.
+    /// Returns the decoded contents of all blocks with this label. A truncated block is an error, because the file may
+    /// be only partly written.
     package func blocks(_ label: String) throws(SecurityError) -> [[UInt8]] {
         let word = label.filter { $0 != " " }
         var (blocks, rest) = ([[UInt8]](), lines[...])
@@ -49,7 +50,8 @@ package struct PEM {
         return "-----BEGIN \(label)-----\n\(headers)\(lines.joined(separator: "\n"))\n-----END \(label)-----\n"
     }
 
-    /// Where files were joined without a newline, the end of one block shares a line with what follows it.
+    /// Splits a line after its `-----END …-----` marker. If files were concatenated without a newline, the next block
+    /// starts on that same line.
     private static func parted(_ line: [UInt8]) -> [String] {
         let (end, dashes) = (Array("-----END".utf8), Array("-----".utf8))
         guard line.starts(with: end), let close = line.dropFirst(end.count).firstRange(of: dashes) else {

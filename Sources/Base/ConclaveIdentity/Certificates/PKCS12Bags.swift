@@ -1,26 +1,26 @@
-/// The entries of a PKCS12 file, once the TLS library has decrypted them, with the meaning that Java gives them.
+/// Interprets the entries (bags) of a PKCS12 file as Java does, after the TLS library has decrypted them.
 ///
 /// ```
 /// bag = identifier | [0] value | attributes?          certificate = type | [0] octets
 /// ```
 ///
-/// Source: RFC 7292, 4.2; the mark of a trusted entry is Oracle's.
+/// Source: RFC 7292, 4.2. The attribute that marks an entry as trusted is an Oracle extension.
 package struct PKCS12Bags {
     package enum Kind: Equatable {
-        /// With its PKCS8.
+        /// An unencrypted private key, in PKCS8 format.
         case plainKey([UInt8])
         case encryptedKey
         case other
     }
 
-    /// All of them, in the order of the file.
+    /// All certificates, in file order.
     package private(set) var certificates: [[UInt8]] = []
-    /// Those that are entries of their own, as `keytool -importcert` makes them.
+    /// The certificates that are marked as trusted entries, as `keytool -importcert` creates them.
     package private(set) var marked: [[UInt8]] = []
 
     package init() {}
 
-    /// Keeps the certificate of a bag, if it has one.
+    /// Parses one bag, stores its certificate if it has one, and returns which kind of key it holds, if any.
     package mutating func take(_ bag: [UInt8]) throws(SecurityError) -> Kind {
         let parts = try DER(bag[...]).parts(atLeast: 2)
         switch try parts[0].identifier() {

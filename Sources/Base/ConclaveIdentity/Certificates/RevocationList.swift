@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What a certificate revocation list (CRL) says. Who has signed it, the TLS library decides.
+/// The parsed fields of a certificate revocation list (CRL). Verifying its signature is left to the TLS library.
 ///
 /// Source: RFC 5280, 5.
 package struct RevocationList: Sendable {
@@ -8,18 +8,21 @@ package struct RevocationList: Sendable {
 
     package let issuer: Issuer
     package let start: CalendarTime
-    /// `nil` if it names no next update.
+    /// The time at which the list expires (`nextUpdate`), or `nil` if it has no such field.
     package let end: CalendarTime?
     /// When each serial number was revoked.
     private var revoked: [[UInt8]: CalendarTime] = [:]
-    /// The parts of its issuing distribution point, by their tags; empty for a list of all certificates.
+    /// The DER tags of the fields in the issuing distribution point extension, which restrict the list's scope. It is
+    /// empty if the list covers all of the issuer's certificates.
     private var scope: [UInt8] = []
     private var names: [[UInt8]] = []
-    /// Whether it has only changes, or a critical extension that is not understood.
+    /// Whether this is a delta CRL or has an unknown critical extension. Such a list cannot show that a certificate is
+    /// unrevoked.
     private var isIncomplete = false
 
     private static let (onlyLeaves, onlyAuthorities): (UInt8, UInt8) = (0x81, 0x82)
-    /// Only some reasons; only attribute certificates.
+    /// The tags of `onlySomeReasons` and `onlyContainsAttributeCerts`. A list with either field fully covers no
+    /// certificate.
     private static let partialScopes: [UInt8] = [0x83, 0x85]
 
     package init(der: [UInt8]) throws(SecurityError) {
@@ -50,7 +53,7 @@ package struct RevocationList: Sendable {
 
     package var count: Int { revoked.count }
 
-    /// `nil` if the list does not name it.
+    /// Returns the time at which the certificate was revoked, or `nil` if it is not on this list.
     package func revocationTime(of certificate: Certificate) -> CalendarTime? {
         issuer.mayBe(certificate.issuer) ? revoked[certificate.serial] : nil
     }
@@ -58,17 +61,18 @@ package struct RevocationList: Sendable {
     /// Whether the list has become valid and has not expired.
     func isCurrent(at now: CalendarTime) -> Bool { start <= now && now <= (end ?? now) }
 
-    /// Whether the list would name a certificate if that were revoked.
+    /// Returns whether the certificate is within this list's scope, so that its revocation would appear here.
     func covers(_ certificate: Certificate) -> Bool {
         issuer.mayBe(certificate.issuer) && !isIncomplete && !scope.contains(where: Self.partialScopes.contains)
             && !scope.contains(certificate.isAuthority ? Self.onlyLeaves : Self.onlyAuthorities)
             && (names.isEmpty || names.contains(where: certificate.listNames.contains))
     }
 
-    /// Lists with the same one take each other's place.
+    /// A key made of the issuer and the scope. Lists with the same key are successive versions of one CRL.
     var series: [[UInt8]] { [Array(issuer.comparableName.utf8), issuer.keyIdentifier ?? [], scope] + names }
 
-    /// The full names of a distribution point: `[0] { [0] { name… } }`. None if it has another form.
+    /// Returns the full names in a distribution point, `[0] { [0] { name… } }`, or an empty array if it has another
+    /// form.
     static func names(in point: DER) -> [[UInt8]] {
         let inner = { (value: DER) in try? value.parts().first { $0.tag == DER.Tag.version } }
         return (try? inner(point).flatMap(inner)?.parts().map { Array($0.whole) }) ?? []
@@ -76,9 +80,9 @@ package struct RevocationList: Sendable {
 }
 
 extension RevocationList {
-    /// Makes a list that is valid as long as its CA, with ECDSA and SHA-256.
+    /// Creates a CRL that is signed with ECDSA and SHA-256, and expires together with its CA.
     ///
-    /// - Parameter earlier: what it names stays revoked.
+    /// - Parameter earlier: the previous lists, whose entries are carried over.
     package static func der(
         of authority: Certificate, revoking certificates: [Certificate], after earlier: [RevocationList],
         at now: CalendarTime, sign: ([UInt8]) throws(SecurityError) -> [UInt8]
@@ -90,7 +94,7 @@ extension RevocationList {
         let entries = revoked.sorted { $0.key.lexicographicallyPrecedes($1.key) }.flatMap {
             DER.make(Tag.sequence, DER.make(Tag.integer, $0.key), $0.value.der)
         }
-        // Each new list names more, so its length serves as its number.
+        // Derive the CRL number from the entry count, which works because each new list only adds entries.
         let digits = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: (revoked.count + 1) >> $0) }.drop { $0 == 0 }
         let number = DER.make(Tag.integer, digits.first ?? 0 < 0x80 ? [] : [0], Array(digits))
         let extensions = CertificateDraft.naming(signer: authority) + CertificateDraft.field(.listNumber, number)

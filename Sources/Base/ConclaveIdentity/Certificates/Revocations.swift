@@ -1,8 +1,9 @@
 /// A verified certificate with its issuers.
 package struct CertificatePath: Equatable, Sendable {
-    /// The peer's own first, then each one's issuer. It goes on above the anchor as far as the trust store does.
+    /// The chain, starting with the peer's certificate. It continues past the trust anchor if the trust store has
+    /// further issuers.
     package let certificates: [Certificate]
-    /// The index of the first one that is trusted for itself.
+    /// The index of the trust anchor, which is the first certificate in the chain that is trusted directly.
     package let anchorIndex: Int
 
     package init(_ certificates: [Certificate], anchorIndex: Int) {
@@ -11,10 +12,10 @@ package struct CertificatePath: Equatable, Sendable {
     }
 }
 
-/// Why a certificate does not get in.
+/// The reason why a peer's certificate is rejected.
 package struct CertificateRefusal: Error, Equatable, Sendable {
     package enum Reason: Equatable, Sendable {
-        /// No CA of a trust store has signed it.
+        /// The certificate is not signed by any CA in the named trust store.
         case foreign(store: String)
         case notYetValid
         case expired
@@ -26,12 +27,12 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
         case listNotYetValid(CalendarTime)
         /// The key usage of the CA does not allow it to sign revocation lists.
         case listNotAllowed
-        /// In the words of the TLS library.
+        /// Any other reason, with the TLS library's message.
         case other(String)
     }
 
     package let reason: Reason
-    /// The peer's certificate, or one of its issuers.
+    /// The certificate at fault, which is either the peer's certificate or one of its issuers.
     package let culprit: Certificate
 
     package init(_ reason: Reason, _ culprit: Certificate) {
@@ -39,7 +40,8 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
         self.culprit = culprit
     }
 
-    /// The rest of a sentence that begins with the peer's certificate.
+    /// Returns the text that completes an error message whose subject is the peer's certificate, such as "expired on
+    /// …".
     package func predicate(of leaf: Certificate) -> String {
         let which = culprit == leaf ? "" : "has a CA (\(culprit.owner)) that "
         return switch reason {
@@ -60,12 +62,13 @@ package struct CertificateRefusal: Error, Equatable, Sendable {
     }
 }
 
-/// The revocation lists of a trust store. A certificate is revoked if any list of its issuer names it, however old the list is.
+/// The revocation lists of a trust store. A certificate is revoked if any list of its issuer names it, however old the
+/// list is.
 package struct Revocations: Sendable {
-    /// Whether the list with an index has the signature of a CA.
+    /// A function that returns whether the revocation list at an index was signed by the given CA.
     package typealias SignatureCheck = @Sendable (Int, Certificate) -> Bool
 
-    /// With their indices, by the comparable names of their issuers.
+    /// The lists and their original indices, grouped by normalised issuer name.
     private let lists: [String: [(offset: Int, element: RevocationList)]]
     private let isSigned: SignatureCheck
 
@@ -74,15 +77,16 @@ package struct Revocations: Sendable {
         self.isSigned = isSigned
     }
 
-    /// The list that ends first, of those that no later one replaces.
+    /// The list that expires first, ignoring lists that a newer version replaces.
     package var firstToEnd: RevocationList? { current.min { $0.end ?? $0.start < $1.end ?? $1.start } }
 
-    /// Those that have ended and that no later one replaces, by the names of their issuers.
+    /// Returns the expired lists that no newer version replaces, sorted by issuer name.
     package func expired(at now: CalendarTime) -> [RevocationList] {
         current.filter { $0.end ?? now < now }.sorted { $0.issuer.name < $1.issuer.name }
     }
 
-    /// The next list to become valid in each series that has no current list, sorted by their starts.
+    /// For each CRL that has no currently valid version, returns the version that becomes valid next. The result is
+    /// sorted by start time.
     package func notYetValid(at now: CalendarTime) -> [RevocationList] {
         let next = allSeries.compactMap { series -> RevocationList? in
             if series.contains(where: { $0.isCurrent(at: now) }) { return nil }
@@ -91,22 +95,24 @@ package struct Revocations: Sendable {
         return next.sorted { ($0.start, $0.issuer.name) < ($1.start, $1.issuer.name) }
     }
 
-    /// Whether a list with this issuer's name is current.
+    /// Returns whether the issuer with this normalised name has a currently valid list.
     package func hasList(named name: String, at now: CalendarTime) -> Bool {
         lists[name, default: []].contains { $0.element.isCurrent(at: now) }
     }
 
     package func hasList(of authority: Certificate) -> Bool { !lists(of: authority.asIssuer, authority).isEmpty }
 
-    /// Only what a list says for certain.
+    /// Returns a refusal only if a certificate in the path is actually listed as revoked. Missing or expired lists are
+    /// no reason to refuse.
     package func revocation(in path: CertificatePath) -> CertificateRefusal? {
         path.certificates.enumerated().first { index, certificate in
             lists(about: index, in: path).contains { $0.revocationTime(of: certificate) != nil }
         }.map { CertificateRefusal(.revoked, $0.element) }
     }
 
-    /// Also refuses what cannot be checked. Each certificate below the anchor needs a list, as in Java. The others are checked
-    /// if there is one.
+    /// Returns a refusal if a certificate in the path is revoked or its status cannot be checked. As in Java, each
+    /// certificate below the trust anchor needs a valid list. The remaining certificates are checked only if a list
+    /// covers them.
     package func objection(to path: CertificatePath, at now: CalendarTime) -> CertificateRefusal? {
         if let revocation = revocation(in: path) { return revocation }
         for (index, certificate) in path.certificates.enumerated() {
@@ -138,7 +144,8 @@ package struct Revocations: Sendable {
         return path.certificates.dropFirst(index + 1).first ?? (isRoot ? certificate : nil)
     }
 
-    /// - Parameter authority: `nil` above the trust store, where only the name can be compared.
+    /// Returns the lists from `issuer` that `authority` has signed. If the CA's certificate is not in the trust store,
+    /// `authority` is `nil` and the signature is not checked.
     private func lists(of issuer: Issuer, _ authority: Certificate?) -> [RevocationList] {
         lists[issuer.comparableName, default: []].filter { index, list in
             list.issuer.mayBe(issuer) && authority.map { isSigned(index, $0) } ?? true
@@ -149,7 +156,7 @@ package struct Revocations: Sendable {
         Array(Dictionary(grouping: lists.values.joined().map(\.element), by: \.series).values)
     }
 
-    /// The last of each series, if that ever ends.
+    /// The version of each CRL that expires last. A CRL is omitted if one of its versions never expires.
     private var current: [RevocationList] {
         allSeries.compactMap { series in
             series.contains { $0.end == nil } ? nil : series.max { $0.end ?? $0.start < $1.end ?? $1.start }

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A name and its password.
+/// A user name and password.
 package struct Login: Equatable, Sendable {
     package let user: String
     package let password: String
@@ -11,7 +11,8 @@ package struct Login: Equatable, Sendable {
     }
 }
 
-/// One side of one conversation in which both sides prove that they know a password, without sending it.
+/// One side of a SASL DIGEST-MD5 exchange, in which client and server both prove that they know a password without
+/// sending it.
 ///
 /// ```
 /// client ── empty ─▶   ◀─ challenge ──   ── response ─▶   ◀─ confirmation ── server
@@ -21,16 +22,18 @@ package struct Login: Equatable, Sendable {
 package struct DigestMD5: Sendable {
     package enum Service: Sendable { case clients, servers }
 
-    /// The longest token.
+    /// The maximum size of a token.
     package static let tokenBytes = 4_096
 
     private let realm: String
     private let uri: String
     private let nonce: String
 
+    /// Starts an exchange whose nonce is derived from `secret` and `serial`.
+    ///
     /// - Parameters:
-    ///   - secret: random bytes that nobody else knows.
-    ///   - serial: a number that no other conversation with that secret has.
+    ///   - secret: random bytes that are known only to this side.
+    ///   - serial: a number that is unique among all exchanges with this secret.
     package init(_ service: Service, secret: [UInt8], serial: UInt64) {
         self.init(service, nonce: Base64.encode(Array(SHA2.hash256(secret + Array("\(serial)".utf8))[..<30])))
     }
@@ -47,7 +50,7 @@ package struct DigestMD5: Sendable {
         Array("realm=\"\(realm)\",nonce=\"\(nonce)\",charset=utf-8,algorithm=md5-sess".utf8)
     }
 
-    /// Judges the response to ``challenge``.
+    /// Verifies a client's response to ``challenge``, and returns the user name and the confirmation to send back.
     package func verify(
         _ token: [UInt8], among logins: [Login]
     ) throws(SecurityError) -> (user: String, confirmation: [UInt8]) {
@@ -59,7 +62,8 @@ package struct DigestMD5: Sendable {
         else { throw SecurityError("the response does not answer the challenge") }
         guard fields["authzid", default: user] == user else { throw SecurityError("nobody may act for another user") }
         for password in logins.passwords(of: user.utf8) {
-            // Java hashes what the RFC says; kazoo always hashes UTF-8.
+            // Try both encodings. Java follows the RFC and hashes Latin-1 where possible, whereas kazoo always hashes
+            // UTF-8.
             for encoding in [Self.latinIfPossible, { Array($0.utf8) }] {
                 let proof = Self.proof(fields, password: password ?? "", encoding)
                 guard proof.response.utf8.isSameSecret(as: response.utf8), password != nil else { continue }
@@ -71,7 +75,8 @@ package struct DigestMD5: Sendable {
 
     // MARK: The client
 
-    /// - Returns: the response, and what a server that knows the password answers to it.
+    /// Returns the response to a server's challenge, and the confirmation to expect from a server that knows the
+    /// password.
     package func respond(
         to challenge: [UInt8], as login: Login
     ) throws(SecurityError) -> (response: [UInt8], confirmation: [UInt8]) {

@@ -1,21 +1,22 @@
-/// What the Kerberos library has made of a token. The machines ask their drivers for it.
+/// The result of passing one token to the Kerberos library. State machines do no I/O, so their drivers make the call
+/// and report this result.
 package enum KerberosStep: Equatable, Sendable {
     case send([UInt8])
-    /// At a client: the server has proven itself, and answers this with no token.
+    /// On a client: the server is authenticated. Send this final token, whose reply carries no token.
     case sendLast([UInt8])
-    /// At a server: the client has proven itself.
+    /// On a server: the client is authenticated as `user`.
     case accepted(user: String)
     case failed(String)
-    /// At a client: there is no ticket at the moment.
+    /// On a client: no ticket can be obtained at the moment, but a retry may succeed.
     case outage(String)
-    /// Too many logins wait. That says nothing about this one: another connection may succeed.
+    /// Too many logins are queued, so this login was not processed. A retry on another connection may succeed.
     case busy
 }
 
-/// Where a server's key is.
+/// The keytab and principal that identify a server's Kerberos key.
 package struct KerberosKeys: Equatable, Sendable {
-    /// `nil` for the system's.
+    /// The path of the keytab, or `nil` for the system's default keytab.
     package let keytab: String?
-    /// `nil` for any that the keytab has.
+    /// The server's principal, or `nil` to accept any principal in the keytab.
     package let principal: String?
 }

@@ -1,5 +1,5 @@
-/// How a principal `service[/host]@REALM` becomes an id of the scheme `sasl`: a short name by the first rule that fits, then
-/// host and realm unless they are removed.
+/// Maps a Kerberos principal, `service[/host]@REALM`, to an id in the `sasl` scheme. The first matching rule produces a
+/// short name. The host and the realm are then appended, unless the configuration removes them.
 ///
 /// ```
 /// DEFAULT                                   the first part, for principals of the default realm
@@ -32,7 +32,7 @@ package struct KerberosNames: Sendable {
     package func id(of principal: String, defaultRealm: String?) throws(SecurityError) -> String {
         let halves = principal.split(separator: "@", omittingEmptySubsequences: false)
         let parts = halves[0].split(separator: "/", omittingEmptySubsequences: false)
-        // With a backslash a part could contain what separates parts.
+        // Reject backslashes, because they could escape a "/" or "@" inside a component.
         guard halves.count == 2, parts.count <= 2, !principal.contains("\\"),
             let short = rules.lazy.compactMap({ Self.apply($0, [halves[1]] + parts, defaultRealm) }).first,
             !short.isEmpty, !short.contains(where: "/@".contains)
@@ -51,7 +51,7 @@ package struct KerberosNames: Sendable {
             defer { rest = rest[index...].dropFirst() }
             return String(rest[..<index])
         }
-        // What cannot be compiled makes the rule none.
+        // An invalid regular expression makes the whole rule invalid.
         func expression(upTo end: Character) -> String? {
             text(upTo: end).flatMap { (try? Regex($0)) == nil ? nil : $0 }
         }
@@ -70,14 +70,16 @@ package struct KerberosNames: Sendable {
         return .custom(parts: parts, format: format, pattern: pattern, change: (from, to, takes("g")))
     }
 
-    /// - Parameter values: the realm, then the parts.
+    /// Returns the short name that a rule produces, or `nil` if the rule does not match.
+    ///
+    /// - Parameter values: the principal's realm, followed by its components.
     private static func apply(_ rule: Rule, _ values: [Substring], _ defaultRealm: String?) -> String? {
         guard case .custom(let parts, let format, let pattern, let change) = rule else {
             return String(values[0]) == defaultRealm ? String(values[1]) : nil
         }
         guard parts == values.count - 1 else { return nil }
         let name = fill(format, values)
-        // Both expressions have been compiled before.
+        // Neither regular expression can fail to compile, because both were validated when the rule was parsed.
         if let pattern, (try? Regex(pattern).wholeMatch(in: name)) == nil { return nil }
         guard let change else { return name }
         return try? name.replacing(Regex(change.from), maxReplacements: change.isRepeated ? .max : 1) { match in
@@ -85,7 +87,7 @@ package struct KerberosNames: Sendable {
         }
     }
 
-    /// Replaces `$0` to `$9`.
+    /// Replaces the placeholders `$0` to `$9` in `format` with the corresponding `values`.
     private static func fill(_ format: String, _ values: [Substring]) -> String {
         var (text, rest) = ("", format[...])
         while let character = rest.popFirst() {

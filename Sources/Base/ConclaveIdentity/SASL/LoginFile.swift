@@ -1,20 +1,22 @@
-/// A login file of Java (JAAS), in which operators of Apache ZooKeeper keep names and passwords.
+/// A Java (JAAS) login file, in which Apache ZooKeeper deployments keep user names and passwords.
 ///
 /// ```
 /// file  = { name "{" { entry } "}" ";" }
 /// entry = class flag { key "=" value } ";"
 /// ```
 ///
-/// Errors name the line and never a value.
+/// Error messages give the line number but never an option's value, which could be a password.
 package struct LoginFile: Sendable {
-    /// The options of all entries of each section.
+    /// Maps each section's name to the merged options of all its entries.
     private var sections: [String: [String: String]] = [:]
 
     private var kerberosSections: Set<String> = []
 
+    /// Parses a login file.
+    ///
     /// - Parameters:
-    ///   - environment: what `${NAME}` stands for in a value.
-    ///   - used: the sections that will be asked for; `nil` for all. The variables of others need not exist.
+    ///   - environment: the variables that are substituted for `${NAME}` in values.
+    ///   - used: the sections that the caller needs, or `nil` for all. Other sections may refer to undefined variables.
     package init(_ text: String, environment: [String: String] = [:], using used: [String]? = nil) throws(SecurityError)
     {
         var scanner = LoginScanner(text)
@@ -35,13 +37,13 @@ package struct LoginFile: Sendable {
 
     package func has(_ section: String) -> Bool { sections[section] != nil }
 
-    /// Whom a server lets in: the options `user_NAME` of a section.
+    /// Returns the users that a server accepts, from the `user_NAME` options of a section.
     package func users(of section: String) -> [Login] {
         sections[section, default: [:]].filter { $0.key.hasPrefix("user_") }.sorted { $0.key < $1.key }
             .map { Login(user: String($0.key.dropFirst(5)), password: $0.value) }
     }
 
-    /// Who dials: the options `username` and `password` of a section.
+    /// Returns the login for outgoing connections, from the `username` and `password` options of a section.
     package func login(of section: String) -> Login? {
         guard let user = sections[section]?["username"], let password = sections[section]?["password"] else {
             return nil
@@ -57,13 +59,13 @@ package struct LoginFile: Sendable {
             principal: options["principal"] == "*" ? nil : options["principal"])
     }
 
-    /// Java takes a URL of the scheme `file` wherever a login file or a keytab is named.
+    /// Converts a `file:` URL to a path, because Java accepts such URLs for login files and keytabs.
     package static func path(_ location: String) -> String {
         guard let start = ["file://", "file:"].first(where: location.lowercased().hasPrefix) else { return location }
         return String(location.dropFirst(start.count))
     }
 
-    /// - Returns: its class.
+    /// Parses one entry into `options`, and returns the class name of its login module.
     private static func entry(
         _ scanner: inout LoginScanner, into options: inout [String: String], _ environment: [String: String]?
     ) throws(SecurityError) -> String {
@@ -87,7 +89,8 @@ package struct LoginFile: Sendable {
         return module
     }
 
-    /// As in Java, `${/}` is the separator of paths and `${{…}}` stays as it is.
+    /// Substitutes `${NAME}` variables, or returns `nil` if one is missing or empty. As in Java, `${/}` is the path
+    /// separator and `${{…}}` is left unchanged.
     private static func expand(_ value: String, _ environment: [String: String]) -> String? {
         var (text, rest) = ([UInt8](), Array(value.utf8)[...])
         while let start = rest.firstRange(of: "${".utf8) {

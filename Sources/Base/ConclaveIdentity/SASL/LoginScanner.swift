@@ -1,4 +1,4 @@
-/// Cuts a login file into words and marks, as Java's `StreamTokenizer` does.
+/// Splits a JAAS login file into words and punctuation, as Java's `StreamTokenizer` does.
 struct LoginScanner {
     enum Token: Equatable {
         case word(String)
@@ -16,7 +16,7 @@ struct LoginScanner {
 
     func error(_ sentence: String) -> SecurityError { SecurityError("line \(line): \(sentence)") }
 
-    /// Goes past a mark if it comes next.
+    /// Consumes the next token and returns `true` if it is the given punctuation mark.
     mutating func takes(_ mark: Unicode.Scalar) throws(SecurityError) -> Bool {
         var ahead = self
         guard try ahead.next() == .mark(mark) else { return false }
@@ -54,7 +54,8 @@ struct LoginScanner {
         throw error("unterminated quoted string")
     }
 
-    /// What stands behind a backslash: an octal code up to 377, a letter of C, or a character for itself.
+    /// Reads the escape sequence after a backslash: an octal code up to 377, a C escape letter such as `t`, or a
+    /// literal character.
     private mutating func escaped() -> Unicode.Scalar? {
         guard let first = rest.first else { return nil }
         let digits = rest.prefix(first <= "3" ? 3 : 2).prefix { "0"..."7" ~= $0 }

@@ -1,6 +1,7 @@
-/// The hash that DIGEST-MD5 prescribes. It is broken for other purposes. Source: RFC 1321.
+/// The MD5 hash, which DIGEST-MD5 requires. It is cryptographically broken, so do not use it elsewhere. Source: RFC
+/// 1321.
 package enum MD5 {
-    /// The first 32 bits of |sin(1)| to |sin(64)|.
+    /// The constants for the 64 steps: the first 32 fractional bits of |sin(1)| to |sin(64)|.
     private static let sines: [UInt32] = [
         0xD76A_A478, 0xE8C7_B756, 0x2420_70DB, 0xC1BD_CEEE, 0xF57C_0FAF, 0x4787_C62A, 0xA830_4613, 0xFD46_9501,
         0x6980_98D8, 0x8B44_F7AF, 0xFFFF_5BB1, 0x895C_D7BE, 0x6B90_1122, 0xFD98_7193, 0xA679_438E, 0x49B4_0821,
@@ -11,10 +12,10 @@ package enum MD5 {
         0xF429_2244, 0x432A_FF97, 0xAB94_23A7, 0xFC93_A039, 0x655B_59C3, 0x8F0C_CC92, 0xFFEF_F47D, 0x8584_5DD1,
         0x6FA8_7E4F, 0xFE2C_E6E0, 0xA301_4314, 0x4E08_11A1, 0xF753_7E82, 0xBD3A_F235, 0x2AD7_D2BB, 0xEB86_D391,
     ]
-    /// Four for each round.
+    /// The left-rotation amounts, four for each of the four rounds.
     private static let rotations: [UInt32] = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21]
 
-    /// 16 bytes.
+    /// Returns the 16-byte hash of a message.
     package static func hash(_ message: [UInt8]) -> [UInt8] {
         var padded = message + [0x80]
         while padded.count % 64 != 56 { padded.append(0) }

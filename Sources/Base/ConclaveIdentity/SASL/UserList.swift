@@ -1,17 +1,18 @@
-/// The plain form of names and passwords. Messages name the line and never a password.
+/// A plain-text list of user names and passwords. Errors and warnings give the line number but never a password.
 ///
 /// ```
 /// # a comment
 /// shop:PASSWORD
-/// +shop:SECOND-PASSWORD        both count, while its clients change over
+/// +shop:SECOND-PASSWORD        both passwords are valid, so that clients can switch gradually
 /// ```
 package struct UserList: Sendable {
-    /// A user can have several.
+    /// All accepted logins. A user with several passwords appears several times.
     package private(set) var logins: [Login]
-    /// What may not be meant as it is read.
+    /// Warnings about lines that are valid but probably mistaken.
     package private(set) var warnings: [String] = []
 
-    /// - Parameter others: users from elsewhere. A line without `+` replaces the passwords that its user has so far.
+    /// Parses a list and merges it with `others`, the logins from another source. A line without `+` replaces its
+    /// user's earlier passwords.
     package init(_ text: String, after others: [Login] = []) throws(SecurityError) {
         var (first, second) = (Dictionary(grouping: others) { Array($0.user.utf8) }, [Login]())
         var lines: [[UInt8]: Int] = [:]
@@ -38,14 +39,14 @@ package struct UserList: Sendable {
 }
 
 extension [Login] {
-    /// The passwords of a user, filled up to two with `nil`: the time that a login takes
-    /// does not tell who is known.
+    /// Returns a user's passwords, padded with `nil` to at least two entries, so that the duration of a login does not
+    /// reveal whether the user exists.
     package func passwords(of user: some Sequence<UInt8>) -> [String?] {
         let known: [String?] = filter { $0.user.utf8.elementsEqual(user) }.map(\.password)
         return known + [String?](repeating: nil, count: Swift.max(0, 2 - known.count))
     }
 
-    /// Why a login has failed, for the log. The one who has tried is not told.
+    /// Returns the reason for a failed login. It is meant for the server's log and is not sent to the client.
     package func reasonToRefuse(_ user: String) -> String {
         contains { $0.user.utf8.elementsEqual(user.utf8) }
             ? "the password of \(user) is wrong" : "there is no user \(user.prefix(100))"

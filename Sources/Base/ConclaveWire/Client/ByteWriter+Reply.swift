@@ -1,17 +1,17 @@
 import ConclaveCore
 
-/// What a server writes straight into the output of a connection.
+/// Methods with which a server writes replies directly into a connection's output buffer.
 ///
-/// A whole reply: `let start = writer.openReplyFrame(xid: …, zxid: …)`, the body, `writer.closeLength(at: start)`. A
-/// reply that turns out impossible half way is dropped by `truncate(to: start - 4)`.
+/// To write a reply, call `openReplyFrame`, write the body, and pass the returned `start` to `closeLength(at:)`. To
+/// discard a partly written reply, call `truncate(to: start - 4)`.
 extension ByteWriter {
-    /// 16 bytes: the header without the length of the frame.
+    /// Writes the 16-byte reply header, without the frame's length prefix.
     @inlinable
     package mutating func writeReplyHeader(xid: Int32, zxid: Zxid, error: ZooKeeperError.Code = .ok) {
         writeWords((xid.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, error.rawValue.word))
     }
 
-    /// A place holder for the length and the header. Returns what ``closeLength(at:)`` wants to know.
+    /// Writes a length placeholder and the reply header. Returns the offset to pass to ``closeLength(at:)``.
     @inlinable
     package mutating func openReplyFrame(xid: Int32, zxid: Zxid, error: ZooKeeperError.Code = .ok) -> Int {
         let none: UInt32 = 0
@@ -19,9 +19,10 @@ extension ByteWriter {
         return count - 16
     }
 
-    /// A whole notification. The same bytes go to every watcher: write once, append often.
+    /// Writes a complete watch event frame. The bytes are the same for every watcher, so they can be encoded once and
+    /// reused.
     ///
-    /// - Parameter zxid: of the transaction that has fired it; -1 if that is not known.
+    /// - Parameter zxid: the transaction that triggered the event, or -1 if it is unknown.
     @inlinable
     package mutating func writeEventFrame(
         type: Int32, path: Span<UInt8>, zxid: Zxid = WatcherEvent.unknownZxid,
@@ -33,7 +34,7 @@ extension ByteWriter {
         closeLength(at: start)
     }
 
-    /// The same for a path in one piece.
+    /// Writes a complete watch event frame for a `NodePath`.
     @inlinable
     package mutating func writeEventFrame(
         type: Int32, path: NodePath, zxid: Zxid = WatcherEvent.unknownZxid,

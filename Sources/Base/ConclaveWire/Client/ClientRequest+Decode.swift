@@ -1,7 +1,7 @@
 import ConclaveCore
 
 extension ClientRequest {
-    /// Reads what follows the header. Bytes behind the body are left alone, as the reference does.
+    /// Decodes the body that follows a request header. Trailing bytes are ignored, as in Apache ZooKeeper.
     ///
     /// - Throws: `.invalid` for an operation that clients do not send.
     package static func decode(
@@ -49,8 +49,8 @@ extension ClientRequest {
         return .auth(scheme: scheme, credential: try reader.readBuffer() ?? [])
     }
 
-    /// Reads operations up to the end mark. What a multi may not hold, another multi before all, is refused, so the
-    /// depth is two whatever comes.
+    /// Decodes the operations of a multi up to its end marker. Disallowed operations are rejected, including a nested
+    /// multi, so the recursion is at most two levels deep.
     private static func decodeMulti(
         from reader: inout ByteReader, accepting isPart: (OperationCode) -> Bool
     ) throws(DecodingError) -> [ClientRequest] {
@@ -65,7 +65,7 @@ extension ClientRequest {
 }
 
 extension OperationCode {
-    /// Whether a multi may hold it.
+    /// Whether this operation is allowed inside a multi.
     package var isPartOfMulti: Bool {
         switch self {
         case .create, .create2, .createContainer, .createTTL, .delete, .setData, .check: true
@@ -73,6 +73,6 @@ extension OperationCode {
         }
     }
 
-    /// Whether a multiRead may hold it.
+    /// Whether this operation is allowed inside a multiRead.
     package var isPartOfMultiRead: Bool { self == .getData || self == .getChildren }
 }

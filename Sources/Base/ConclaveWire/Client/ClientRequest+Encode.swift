@@ -1,7 +1,8 @@
 import ConclaveCore
 
 extension ClientRequest {
-    /// Writes what follows the header. A multi within a multi is a mistake of the caller and traps.
+    /// Encodes the body that follows the request header. Nesting a multi inside a multi is a programming error and
+    /// traps.
     package func encodeBody(into writer: inout ByteWriter) {
         switch self {
         case .create(let request): request.encode(into: &writer)
@@ -33,7 +34,7 @@ extension ClientRequest {
             writer.writeOptionalString(newMembers)
             writer.writeInt64(version)
         case .auth(let scheme, let credential):
-            // A type that nobody uses.
+            // The auth packet starts with a type field, which is unused.
             writer.writeInt32(0)
             writer.writeString(scheme)
             writer.writeBuffer(credential)
@@ -45,7 +46,7 @@ extension ClientRequest {
 }
 
 extension ByteWriter {
-    /// A whole request: length, header, body.
+    /// Writes a complete request: the length prefix, the header and the body.
     package mutating func writeRequestFrame(xid: Int32, _ request: ClientRequest) {
         let start = openLength()
         RequestHeader(xid: xid, operation: request.operation).encode(into: &self)

@@ -1,10 +1,10 @@
 import ConclaveCore
 
-/// A request with owned values: what clients encode and what servers decode writes to.
+/// A request of the client protocol, which owns copies of its paths and data.
 ///
-/// Servers read the frequent reads with ``PathAndFlag`` instead, which copies nothing.
+/// For the most frequent reads, servers use ``PathAndFlag`` instead, which copies nothing.
 package enum ClientRequest: Equatable, Sendable {
-    /// One of four operations; the request says which.
+    /// Any of the four create operations, selected by ``CreateRequest/operation``.
     case create(CreateRequest)
     case delete(path: NodePath, version: Int32)
     case exists(path: NodePath, watch: Bool)
@@ -13,34 +13,34 @@ package enum ClientRequest: Equatable, Sendable {
     case getACL(path: NodePath)
     case setACL(path: NodePath, acl: [ACL], version: Int32)
     case getChildren(path: NodePath, watch: Bool)
-    /// With a count: see ``NewestChildren``.
+    /// If `newest` is set, the server may list only that many of the newest children; see ``NewestChildren``.
     case getChildren2(path: NodePath, watch: Bool, newest: Int32? = nil)
     case sync(path: NodePath)
     case ping
-    /// Allowed by servers only inside a multi.
+    /// A version check, which servers allow only inside a multi.
     case check(path: NodePath, version: Int32)
-    /// Creates, deletes, setData and checks: all or nothing.
+    /// An atomic batch of create, delete, setData and check operations.
     case multi([ClientRequest])
-    /// getData and getChildren, each with a result of its own.
+    /// A batch of getData and getChildren operations, which succeed or fail independently.
     case multiRead([ClientRequest])
     case reconfig(joining: String?, leaving: String?, newMembers: String?, version: Int64)
-    /// 1 children, 2 data, 3 any.
+    /// `type` selects the watches to check: 1 for children, 2 for data, and 3 for any.
     case checkWatches(path: NodePath, type: Int32)
-    /// 1 children, 2 data, 3 any.
+    /// `type` selects the watches to remove: 1 for children, 2 for data, and 3 for any.
     case removeWatches(path: NodePath, type: Int32)
     case auth(scheme: String, credential: [UInt8])
     case sasl(token: [UInt8])
-    /// setWatches or setWatches2; see ``SetWatches/operation``.
+    /// Restores watches after a reconnect. ``SetWatches/operation`` chooses between setWatches and setWatches2.
     case setWatches(SetWatches)
-    /// `nil`: all.
+    /// Lists the session's ephemeral nodes with this prefix, or all of them if `prefix` is `nil`.
     case getEphemerals(prefix: NodePath?)
     case getAllChildrenNumber(path: NodePath)
-    /// 0 persistent, 1 persistent and recursive.
+    /// `mode` is 0 for a persistent watch and 1 for a persistent recursive watch.
     case addWatch(path: NodePath, mode: Int32)
     case whoAmI
     case closeSession
 
-    /// The code that the header carries.
+    /// The opcode for the request header.
     package var operation: OperationCode {
         switch self {
         case .create(let request): request.operation

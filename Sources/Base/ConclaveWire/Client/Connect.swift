@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The first frame of a client: asks for a session, or for its own again. Has no header.
+/// The client's first frame on a connection, which creates or resumes a session. It has no request header.
 ///
 /// ```
 /// int protocol version (0, ignored) | long last zxid seen | int timeout | long session | buffer password
@@ -9,14 +9,14 @@ import ConclaveCore
 package struct ConnectRequest: Equatable, Sendable {
     /// The highest zxid that the client has seen; a server that is behind it closes the connection.
     package var lastZxidSeen: Zxid
-    /// What the client asks for; the server sets the final value.
+    /// The requested session timeout. The server decides the final value.
     package var timeoutMilliseconds: Int32
-    /// `.none` for a new session.
+    /// The session to resume, or `.none` to create a new session.
     package var session: SessionID
-    /// 16 bytes, zeros for a new session; a null or empty one is accepted.
+    /// The 16-byte session password, which is all zeros for a new session. A null or empty password is also accepted.
     package var password: [UInt8]
-    /// Whether to accept a read-only server. `nil`: the byte is absent, as old clients have it, and then it is
-    /// absent from the response as well.
+    /// Whether the client accepts a read-only server. It is `nil` for old clients that omit this byte, and the response
+    /// then omits it too.
     package var readOnly: Bool?
 
     package init(
@@ -48,22 +48,23 @@ package struct ConnectRequest: Equatable, Sendable {
     }
 }
 
-/// The first frame of a server. Has no header.
+/// The server's first frame on a connection, which answers a ``ConnectRequest``. It has no reply header.
 ///
 /// ```
 /// int protocol version (0) | int timeout | long session | buffer password | bool read-only (may be absent)
 /// ```
 package struct ConnectResponse: Equatable, Sendable {
-    /// What both sides send; nobody looks at it.
+    /// The protocol version that both sides send. Neither side checks it.
     package static let protocolVersion: Int32 = 0
     package static let passwordBytes = 16
 
-    /// What the server decided; 0 means that the session is gone.
+    /// The negotiated session timeout. A value of 0 means that the session has expired.
     package var timeoutMilliseconds: Int32
     package var session: SessionID
-    /// 16 bytes, zeros when the session is gone.
+    /// The 16-byte session password, which is all zeros if the session has expired.
     package var password: [UInt8]
-    /// Whether the server has no quorum; `nil`: the byte is absent, which counts as false.
+    /// Whether the server is read-only because it has no quorum. It is `nil` if the byte is absent, which counts as
+    /// `false`.
     package var readOnly: Bool?
 
     package init(timeoutMilliseconds: Int32, session: SessionID, password: [UInt8], readOnly: Bool?) {
@@ -73,7 +74,7 @@ package struct ConnectResponse: Equatable, Sendable {
         self.readOnly = readOnly
     }
 
-    /// The answer to a client whose session is gone or whose password is wrong.
+    /// Returns the response for a client whose session has expired or whose password is wrong.
     package static func sessionGone(readOnly: Bool?) -> ConnectResponse {
         let password = [UInt8](repeating: 0, count: passwordBytes)
         return ConnectResponse(timeoutMilliseconds: 0, session: .none, password: password, readOnly: readOnly)
@@ -97,14 +98,14 @@ package struct ConnectResponse: Equatable, Sendable {
 }
 
 extension ByteWriter {
-    /// Length and request.
+    /// Writes a connect request with its length prefix.
     package mutating func writeConnectFrame(_ request: ConnectRequest) {
         let start = openLength()
         request.encode(into: &self)
         closeLength(at: start)
     }
 
-    /// Length and response.
+    /// Writes a connect response with its length prefix.
     package mutating func writeConnectFrame(_ response: ConnectResponse) {
         let start = openLength()
         response.encode(into: &self)

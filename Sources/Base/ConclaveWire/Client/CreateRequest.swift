@@ -1,20 +1,20 @@
 import ConclaveCore
 
-/// The body of the four creates.
+/// The body of a create, create2, createContainer or createTTL request.
 ///
 /// ```
 /// ustring path | buffer data | vector<ACL> | int flags | long time to live (createTTL only)
 /// ```
 package struct CreateRequest: Equatable, Sendable {
-    /// `.create`, `.create2`, `.createContainer` or `.createTTL`.
+    /// The opcode, which is `.create`, `.create2`, `.createContainer` or `.createTTL`.
     package var operation: OperationCode
     package var path: NodePath
     package var data: [UInt8]?
-    /// Empty also if the client sent null.
+    /// The new node's ACL. A null list on the wire is decoded as empty.
     package var acl: [ACL]
-    /// See ``CreateMode/flags``; any number may come from a client.
+    /// The create mode, encoded as in ``CreateMode/flags``. It is not validated here, so it can be any number.
     package var flags: Int32
-    /// Only with `.createTTL`; 0 otherwise.
+    /// The time to live of a `.createTTL` request. It is 0 for the other operations.
     package var timeToLiveMilliseconds: Int64
 
     package init(
@@ -29,9 +29,9 @@ package struct CreateRequest: Equatable, Sendable {
         self.timeToLiveMilliseconds = timeToLiveMilliseconds
     }
 
-    /// Picks the operation that clients use for a mode.
+    /// Creates a request with the opcode that belongs to `mode`.
     ///
-    /// - Parameter wantsStat: create2 instead of create, so that the reply carries a stat.
+    /// - Parameter wantsStat: whether to use create2 instead of create, so that the reply includes the node's metadata.
     package init(path: NodePath, data: [UInt8]?, acl: [ACL], mode: CreateMode, wantsStat: Bool) {
         self.path = path
         self.data = data

@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// What stands before the body of every request but the first: 8 bytes.
+/// The 8-byte header of every request except the connect request.
 @usableFromInline
 package struct RequestHeader: Equatable, Sendable {
     package static let byteCount = 8
 
-    /// The client's number of the request; see ``ReservedXid``.
+    /// The request number chosen by the client. ``ReservedXid`` lists the values with a fixed meaning.
     @usableFromInline package var xid: Int32
     @usableFromInline package var operation: OperationCode
 
@@ -27,13 +27,13 @@ package struct RequestHeader: Equatable, Sendable {
     }
 }
 
-/// What stands before the body of every reply but the first: 16 bytes.
+/// The 16-byte header of every reply except the connect response.
 ///
 /// No body follows when `error` is not `.ok`, with two exceptions: a failed multi has `.ok` here and its errors in the
 /// body, and a failed SASL step carries a null token.
 @usableFromInline
 package struct ReplyHeader: Equatable, Sendable {
-    /// The number of the request that is answered; see ``ReservedXid`` for what is no answer.
+    /// The xid of the request being answered, or a ``ReservedXid`` such as the one that marks a watch event.
     @usableFromInline package var xid: Int32
     /// The newest transaction that the server had applied when it made the reply; 0 for auth and SASL.
     @usableFromInline package var zxid: Zxid

@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// What stands before each part of a multi and of its answer, and after the last: 9 bytes.
+/// The 9-byte header before each operation or result in a multi. One more header marks the end of the list.
 ///
 /// ```
 /// int type | bool done | int error
 /// ```
 package struct MultiHeader: Equatable, Sendable {
-    /// The error field of requests and of the end mark.
+    /// The placeholder value of the error field in requests and in the end marker.
     package static let noError = ZooKeeperError.Code(rawValue: -1)
-    /// What stands after the last part.
+    /// The end marker that follows the last operation or result.
     package static let end = MultiHeader(type: .error, isDone: true, error: noError)
 
     package var type: OperationCode

@@ -2,17 +2,18 @@ import ConclaveCore
 
 /// The result of one part of a multi or a multiRead.
 package enum MultiResult: Equatable, Sendable {
-    /// Travels as create without a stat, as create2 with one.
+    /// This result is encoded with the type create2 if it has a stat, and with the type create otherwise.
     case created(path: String, stat: Stat?)
     case deleted
     case dataSet(Stat)
     case checked
     case data([UInt8]?, Stat)
     case children([String])
-    /// `.ok` for the parts before the one that failed.
+    /// The operation was not applied. In a failed multi, the code is `.ok` for the operations before the one that
+    /// failed.
     case failed(ZooKeeperError.Code)
 
-    /// The code that stands for the result in its header.
+    /// The opcode in this result's ``MultiHeader``.
     package var type: OperationCode {
         switch self {
         case .created(_, let stat): stat == nil ? .create : .create2
@@ -43,7 +44,7 @@ package enum MultiResult: Equatable, Sendable {
 }
 
 extension ByteWriter {
-    /// A part of a multi's answer: header and body. ``writeMultiEnd()`` follows the last.
+    /// Writes the header and body of one result. Call ``writeMultiEnd()`` after the last result.
     package mutating func writeMultiResult(_ result: MultiResult) {
         guard case .failed(let code) = result else {
             MultiHeader(type: result.type, isDone: false, error: .ok).encode(into: &self)
@@ -52,16 +53,16 @@ extension ByteWriter {
         writeMultiFailure(code)
     }
 
-    /// A part that failed: header and body carry the same code.
+    /// Writes the result of a failed operation, whose header and body both contain the error code.
     package mutating func writeMultiFailure(_ code: ZooKeeperError.Code) {
         MultiHeader(type: .error, isDone: false, error: code).encode(into: &self)
         writeInt32(code.rawValue)
     }
 
-    /// The end mark of a multi.
+    /// Writes the marker that ends a multi.
     package mutating func writeMultiEnd() { MultiHeader.end.encode(into: &self) }
 
-    /// All parts and the end mark.
+    /// Writes all results, followed by the end marker.
     package mutating func writeMultiResults(_ results: [MultiResult]) {
         for result in results { writeMultiResult(result) }
         writeMultiEnd()
@@ -84,7 +85,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// All parts of a multi's answer up to and with the end mark.
+    /// Reads all results in the reply to a multi, and consumes the end marker.
     package mutating func readMultiResults() throws(DecodingError) -> [MultiResult] {
         var results: [MultiResult] = []
         while true {

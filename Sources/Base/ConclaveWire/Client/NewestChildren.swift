@@ -1,14 +1,15 @@
 import ConclaveCore
 
-/// Asks a `getChildren2` for the newest children only, so that joining a long queue costs no more than joining a short one.
+/// An extension of `getChildren2` that requests only the newest children, so that joining a long queue costs no more
+/// than joining a short one.
 ///
 /// ```
 /// path | watch | int 0x4E455753 ("NEWS") | int count
 /// ```
 ///
-/// If the node has more children than that, the answer has at most so many, and each that is left out is older than each that is
-/// listed. `numChildren` in the answer tells whether some are left out. Apache's servers, and earlier ones of Conclave, ignore the
-/// last eight bytes and list all.
+/// The reply lists at most `count` children, and every omitted child is older than every listed child. The client can
+/// detect omissions from `numChildren` in the reply. Apache ZooKeeper and earlier Conclave releases ignore the last
+/// eight bytes and list all children.
 package enum NewestChildren {
     private static let mark: Int32 = 0x4E45_5753
 
@@ -17,7 +18,8 @@ package enum NewestChildren {
         writer.writeInt32(count)
     }
 
-    /// Reads the count behind path and flag. Anything else that stands there is left alone.
+    /// Reads the count that follows the path and the watch flag. If the extension is absent, this returns `nil` and
+    /// consumes nothing.
     package static func read(from reader: inout ByteReader) -> Int32? {
         guard reader.remaining == 8 else { return nil }
         var rest = reader

@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// A request that is a path and a yes or no (exists, getData, getChildren), read in place.
+/// The body of an exists, getData or getChildren request: a path and a watch flag, decoded without copying.
 @usableFromInline
 package struct PathAndFlag: Equatable, Sendable {
-    /// Where the path lies within the reader's bytes. It need not be valid.
+    /// The range of the path within the reader's bytes. The path has not been validated.
     @usableFromInline package let path: Range<Int>
-    /// Whether a watch is asked for.
+    /// Whether the request sets a watch.
     @usableFromInline package let flag: Bool
 
     @inlinable
@@ -14,7 +14,7 @@ package struct PathAndFlag: Equatable, Sendable {
         self.flag = flag
     }
 
-    /// A null path throws `.null`.
+    /// Decodes the request body. Throws `.null` if the path is null.
     @inlinable
     package init(from reader: inout ByteReader) throws(DecodingError) {
         path = try reader.readPathRange()

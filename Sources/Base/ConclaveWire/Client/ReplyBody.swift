@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// What a reply says when it is not an error.
+/// The decoded body of a successful reply.
 ///
-/// A value for clients and tests; servers write the pieces straight into their output.
+/// Clients and tests use this type. Servers instead write the fields directly into their output buffers.
 package enum ReplyBody: Equatable, Sendable {
     case none
     case path(String)
@@ -18,9 +18,9 @@ package enum ReplyBody: Equatable, Sendable {
     case token([UInt8]?)
     case configuration([UInt8], Stat)
 
-    /// Reads the body of a reply without an error. Bytes behind it are left alone.
+    /// Decodes the body of a successful reply, ignoring any trailing bytes.
     ///
-    /// - Parameter operation: what was asked for.
+    /// - Parameter operation: the opcode of the request, which determines the layout of the reply.
     package static func decode(
         for operation: OperationCode, from reader: inout ByteReader
     ) throws(DecodingError) -> ReplyBody {
@@ -45,11 +45,11 @@ package enum ReplyBody: Equatable, Sendable {
         }
     }
 
-    /// Writes the body as the reply to an operation has it.
+    /// Encodes the body as the reply to `operation`.
     package func encode(for operation: OperationCode, into writer: inout ByteWriter) {
         switch self {
         case .none:
-            // The reply to addWatch repeats the code of the header.
+            // The body of an addWatch reply repeats the header's error code.
             if operation == .addWatch { writer.writeInt32(ZooKeeperError.Code.ok.rawValue) }
         case .path(let path): writer.writeString(path)
         case .created(let path, let stat):
@@ -76,7 +76,8 @@ package enum ReplyBody: Equatable, Sendable {
         }
     }
 
-    /// The reply to addWatch repeats the code of the header, which is `.ok` where there is a body.
+    /// Decodes the body of an addWatch reply. It repeats the header's error code, which must be `.ok` because error
+    /// replies have no body.
     private static func decodeErrorBody(from reader: inout ByteReader) throws(DecodingError) -> ReplyBody {
         let code = try reader.readInt32()
         guard code == ZooKeeperError.Code.ok.rawValue else { throw .invalid("error \(code) in the body of a success") }

@@ -1,14 +1,15 @@
 import ConclaveCore
 
-/// What a client sends after it has found another server: the watches it holds and up to where it has heard.
+/// The request with which a client restores its watches after reconnecting.
 ///
 /// ```
 /// long relative zxid | vector<ustring> data | exist | child | persistent | persistent recursive (setWatches2 only)
 /// ```
 ///
-/// A client with many watches sends several of them, so that no frame grows too long.
+/// A client with many watches splits them across several requests, to stay within the frame size limit.
 package struct SetWatches: Equatable, Sendable {
-    /// The newest zxid that the client has seen; the server fires what changed after it.
+    /// The newest zxid that the client has seen. The server immediately fires the watches on nodes that changed after
+    /// it.
     package var relativeZxid: Zxid
     package var data: [NodePath]
     package var exist: [NodePath]
@@ -28,7 +29,8 @@ package struct SetWatches: Equatable, Sendable {
         self.persistentRecursive = persistentRecursive
     }
 
-    /// setWatches2 only where persistent watches call for it: servers before 3.6 do not know it.
+    /// The opcode to use. It is setWatches2 only if there are persistent watches, because servers before ZooKeeper 3.6
+    /// do not support that opcode.
     package var operation: OperationCode {
         persistent.isEmpty && persistentRecursive.isEmpty ? .setWatches : .setWatches2
     }

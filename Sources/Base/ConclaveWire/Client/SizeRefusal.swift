@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// What stands behind the header of a reply that refuses a request for its length: how long it was, and how long it might
-/// have been. 8 bytes.
+/// The 8-byte body of a reply that rejects a request as too large. It contains the request's size and the limit.
 ///
 /// ```
 /// int length of the request | int limit
 /// ```
 ///
-/// The code is BadArguments. Only Conclave's servers write a body behind a code; other clients do not read it.
+/// The reply's error code is BadArguments. Only Conclave's servers add this body to the error, and other clients ignore
+/// it.
 package struct SizeRefusal: Equatable, Sendable {
     package var bytes: Int
     package var limit: Int
@@ -17,7 +17,8 @@ package struct SizeRefusal: Equatable, Sendable {
         self.limit = limit
     }
 
-    /// - Returns: `nil` if a reply with that code has no such body: another server's, or for another reason.
+    /// Decodes the body. Returns `nil` if the reply has none, because it reports a different error or comes from a
+    /// server without this extension.
     package init?(_ header: ReplyHeader, _ body: ByteReader) {
         var body = body
         guard header.error == .badArguments, body.remaining == 8, let bytes = try? body.readInt32(),

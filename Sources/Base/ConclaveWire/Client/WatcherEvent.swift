@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The body of a notification: what a watch has seen.
+/// The body of the notification that a server sends when a watch fires.
 ///
 /// ```
 /// int type | int state | ustring path
@@ -10,11 +10,12 @@ package struct WatcherEvent: Equatable, Sendable {
     /// The state that servers put into every notification: connected.
     @inlinable package static var connectedState: Int32 { 3 }
 
-    /// In the header of an event for a client that has reconnected, and of every event of a server before release 3.9: the
-    /// change is not named.
+    /// The zxid in an event's header when the transaction is not known. It is used for events sent after a reconnect,
+    /// and for all events from servers before ZooKeeper 3.9.
     @inlinable package static var unknownZxid: Zxid { Zxid(rawValue: -1) }
 
-    /// The number of a ``WatchEvent/Kind``; -1 and others are for the client's own use and do not travel.
+    /// The raw value of a ``WatchEvent/Kind``. Other values, such as -1, are internal to client libraries and are never
+    /// sent.
     package var type: Int32
     package var state: Int32
     package var path: NodePath

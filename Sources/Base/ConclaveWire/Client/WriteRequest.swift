@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// A client's create, delete, setData, setACL or check, read in place: path and data are ranges of the reader's bytes.
+/// A create, delete, setData, setACL or check request that is decoded without copying. Its path and data are ranges
+/// within the reader's bytes.
 package struct WriteRequest: Sendable {
     package let operation: OperationCode
-    /// It need not be valid.
+    /// The range of the path, which has not been validated.
     package let path: Range<Int>
-    /// `nil` for null, and where the operation has none.
+    /// The range of the data, or `nil` if the data is null or the operation has no data.
     package private(set) var data: Range<Int>?
-    /// Of a create or a setACL.
+    /// The ACL of a create or setACL request, and `nil` for other operations.
     package private(set) var acl: [ACL]?
-    /// The version that is expected; -1 for any.
+    /// The expected version, or -1 to accept any version.
     package private(set) var version: Int32 = -1
-    /// Of a create; any number may come from a client.
+    /// The mode flags of a create request. They have not been validated, so they can be any number.
     package private(set) var flags: Int32 = 0
     package private(set) var timeToLiveMilliseconds: Int64 = 0
 
@@ -32,7 +33,7 @@ package struct WriteRequest: Sendable {
 
     package var createsEphemeral: Bool { flags == 1 || flags == 3 }
 
-    /// Reads the parts of a multi, or the one part of another write.
+    /// Decodes a write request, and calls `body` for each operation of a multi, or once for any other write.
     package static func forEach(
         in operation: OperationCode, _ reader: ByteReader, _ body: (WriteRequest) -> Void
     ) throws(DecodingError) {

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The first bytes on a connection between election ports; the side that connected sends them, nothing answers them.
+/// The first message on a connection between election ports. The connecting server sends it, and there is no reply.
 ///
 /// ```
 /// long -65536 (one address) or -65535 (several) | long server | int length 1…2048 | host:port[|host:port…]
@@ -8,7 +8,7 @@ import ConclaveCore
 /// ```
 package struct ElectionHandshake: Equatable, Sendable {
     package var server: ServerID
-    /// Where the sender listens for votes; none in the old form.
+    /// The addresses on which the sender listens for votes. The list is empty in the old format.
     package var addresses: [PeerAddress]
 
     package init(server: ServerID, addresses: [PeerAddress]) {
@@ -16,18 +16,18 @@ package struct ElectionHandshake: Equatable, Sendable {
         self.addresses = addresses
     }
 
-    /// What observers without an id of their own call themselves.
+    /// The id sent by observers that have no configured id.
     package static let anonymous = ServerID(rawValue: .max)
-    /// The longest text of addresses.
+    /// The maximum size of the encoded address list.
     package static let maximumAddressBytes = 2_048
-    /// The longest handshake.
+    /// The maximum size of an encoded handshake.
     package static let maximumBytes = 20 + maximumAddressBytes
 
     private static let oneAddress: Int64 = -65_536
     private static let severalAddresses: Int64 = -65_535
 
-    /// Writes the form for one address, or for several if there are more; addresses beyond the longest text are left
-    /// out.
+    /// Encodes the handshake in the single-address or multi-address format. Addresses that would exceed
+    /// ``maximumAddressBytes`` are omitted.
     package func encode(into writer: inout ByteWriter) {
         var text = ""
         for address in addresses {
@@ -39,11 +39,10 @@ package struct ElectionHandshake: Equatable, Sendable {
         writer.writeString(text)
     }
 
-    /// Reads a handshake from the start of what was received so far.
+    /// Decodes a handshake from the start of the bytes received so far.
     ///
-    /// - Returns: the handshake and how many bytes it took; `nil` if more bytes are needed. At most ``maximumBytes``
-    /// are
-    ///   ever needed.
+    /// - Returns: the handshake and its encoded size, or `nil` if more bytes are needed. It never needs more than
+    ///   ``maximumBytes``.
     package static func decode(_ bytes: [UInt8]) throws(DecodingError) -> (handshake: ElectionHandshake, count: Int)? {
         var reader = ByteReader(bytes)
         guard reader.remaining >= 8 else { return nil }

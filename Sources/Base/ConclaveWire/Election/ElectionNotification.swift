@@ -1,31 +1,33 @@
 import ConclaveCore
 
-/// One message between election ports: a vote, and what its sender is doing.
+/// A leader election message, which carries the sender's vote and current state.
 ///
 /// ```
-/// int length | int state | long leader | long zxid | long round | long peerEpoch | int version | int length | text | greeting
-///              0           4             12          20           28               36            40           44
+/// int length | int state | long leader | long zxid | long round | long peerEpoch | int version | buffer config
+///              0           4             12          20           28               36            40
+/// | greeting
 /// ```
 package struct ElectionNotification: Equatable, Sendable {
-    /// What the sender is doing.
+    /// Whether the sender is looking for a leader, following, leading or observing.
     package var state: PeerState
-    /// Whom it proposes, or knows to lead.
+    /// The server that the sender votes for, or already knows to be the leader.
     package var leader: ServerID
-    /// Last transaction of the proposed leader.
+    /// The last zxid of the proposed leader.
     package var zxid: Zxid
-    /// The sender's count of elections, or the one in which its vote was settled.
+    /// The sender's current election round, or the round in which its leader was elected.
     package var round: Int64
     /// The epoch of the proposed leader's history.
     package var peerEpoch: Int64
-    /// 2 since configurations travel along; 0 and 1 are those of older servers.
+    /// The message format version. Version 2 includes the configuration, and older servers send 0 or 1.
     package var version: Int32 = ElectionNotification.currentVersion
     /// The text of the sender's configuration; empty if the message carried none.
     package var configuration: [UInt8]
-    /// `nil` from servers that know nothing of ids.
+    /// Conclave's extension that describes the sender's history. It is `nil` from servers that do not support history
+    /// ids.
     package var greeting: HistoryGreeting?
 
     package static let currentVersion: Int32 = 2
-    /// The longest message, without its length.
+    /// The maximum size of a message, excluding its length prefix.
     package static let maximumBytes = 524_288
 
     package init(
@@ -39,7 +41,7 @@ package struct ElectionNotification: Equatable, Sendable {
         self.configuration = configuration
     }
 
-    /// Writes the message behind its length.
+    /// Writes the message with its length prefix.
     package func encodeFrame(into writer: inout ByteWriter) {
         let start = writer.openLength()
         writer.writeInt32(state.rawValue)
@@ -53,10 +55,10 @@ package struct ElectionNotification: Equatable, Sendable {
         writer.closeLength(at: start)
     }
 
-    /// Reads a message without its length; older and shorter forms count as well.
+    /// Decodes a message whose length prefix has been removed. Older, shorter formats are accepted too.
     ///
-    /// 28 bytes: the epoch is that of the zxid. 40 bytes: version 0, whatever stands in its place. Versions above 1
-    /// carry a configuration. Everything else that is cut is refused.
+    /// In a 28-byte message, the epoch is taken from the zxid. A 40-byte message counts as version 0, regardless of its
+    /// version field. Versions above 1 include a configuration. Any other truncated message is rejected.
     package init(from reader: inout ByteReader) throws(DecodingError) {
         let total = reader.remaining
         let number = try reader.readInt32()
@@ -69,12 +71,12 @@ package struct ElectionNotification: Equatable, Sendable {
         version = total == 28 || total == 40 ? 0 : try reader.readInt32()
         configuration = []
         guard version > 1 else { return }
-        // The reference takes no negative length here, not even the one of null.
+        // Like Apache ZooKeeper, reject every negative length here, including the -1 that usually means null.
         let length = try reader.readInt32()
         guard length >= 0, Int(length) <= reader.remaining else { throw .badLength(length) }
         configuration = Array(reader.bytes[reader.offset..<reader.offset + Int(length)])
         try reader.skip(Int(length))
-        // The reference takes no notice of what follows, whatever it is.
+        // Apache ZooKeeper ignores trailing bytes, so bytes that are not a valid extension are no error.
         var rest = reader
         guard let greeting = try? HistoryGreeting(from: &rest) else { return }
         (self.greeting, reader) = (greeting, rest)

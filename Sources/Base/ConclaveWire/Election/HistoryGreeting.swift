@@ -1,15 +1,18 @@
 import ConclaveCore
 
-/// What a server says of its history behind each vote. Apache's servers and earlier releases do not read it.
+/// A description of the sender's transaction history, appended to each vote. Apache ZooKeeper and earlier Conclave
+/// releases ignore it.
 ///
 /// ```
-/// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid | int count, -1 for unknown | long server …
+/// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid
+/// | int count, -1 for unknown | long server …
 /// | long last zxid | long its time, 0 if unknown | int count | long ancestor …
 /// ```
 ///
-/// The second line is optional, and releases that do not know it ignore it.
+/// The last line is optional, and releases that do not know it ignore it.
 package struct HistoryGreeting: Equatable, Sendable {
-    /// How far a history goes, in the order in which elections prefer.
+    /// The last epoch and zxid of a history. Values are ordered as in an election, so the more up-to-date history is
+    /// greater.
     package struct End: Comparable, Sendable {
         package let epoch: Int64
         package let zxid: Zxid
@@ -41,21 +44,23 @@ package struct HistoryGreeting: Equatable, Sendable {
         }
     }
 
-    /// A history remembers this many of its newest ancestors.
+    /// The maximum number of ``ancestors``. Only the newest are kept.
     package static let ancestorLimit = 8
-    /// A server that has met more does not say whom.
+    /// The maximum length of ``met``. Beyond it, the list becomes `nil`, which means unknown.
     package static let metLimit = 256
 
-    /// If it is settled.
+    /// The id of the sender's history, or `nil` until a quorum has stored that id.
     package var id: HistoryID?
-    /// One server has acknowledged all of this history alone, so no other can have forgotten any of it.
+    /// Whether a single voter committed this entire history on its own. If so, no other server can have lost a
+    /// transaction that it acknowledged.
     package var hadOneVoter = false
-    /// What its files hold. Its vote does not tell if they are another server's, or if it stands aside.
+    /// The end of the history in the sender's files. The vote does not reveal this if the files were copied from
+    /// another server or the sender is not standing as a candidate.
     package var end: End?
-    /// Every server that this one has heard or chosen as its leader, ever; `nil` if that is not known.
+    /// Every server that the sender has ever heard from or chosen as its leader, or `nil` if that is unknown.
     package var met: [ServerID]?
     package var lastWrite: LastWrite?
-    /// The histories that the operator has replaced by this one, the oldest first.
+    /// The ids of earlier histories that an operator has replaced with this history, oldest first.
     package var ancestors: [HistoryID] = []
 
     package init(id: HistoryID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
@@ -76,7 +81,7 @@ package struct HistoryGreeting: Equatable, Sendable {
         end = told.epoch < 0 ? nil : told
         met = try Self.readServers(&reader)
         var rest = reader
-        // Other bytes in this place must not invalidate the first part.
+        // The remaining fields are optional, so failing to parse them must not invalidate the fields above.
         guard let zxid = try? rest.readInt64(), let time = try? rest.readInt64(),
             let ancestors = try? Self.readAncestors(&rest)
         else { return }

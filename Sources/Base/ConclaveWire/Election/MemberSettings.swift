@@ -7,15 +7,15 @@ import ConclaveCore
 /// ```
 package struct MemberSettings: Equatable, Sendable {
     package var tickMilliseconds: Int64 = 0
-    /// `initLimit` ticks.
+    /// The `initLimit` setting, converted from ticks to milliseconds.
     package var initMilliseconds: Int64 = 0
-    /// `syncLimit` ticks.
+    /// The `syncLimit` setting, converted from ticks to milliseconds.
     package var syncMilliseconds: Int64 = 0
-    /// 0 if it sends no heartbeats.
+    /// The timeout for a leader's heartbeats, or 0 if the server sends no heartbeats.
     package var leaderTimeoutMilliseconds: Int64 = 0
     package var minimumSessionMilliseconds: Int64 = 0
     package var maximumSessionMilliseconds: Int64 = 0
-    /// `jute.maxbuffer`.
+    /// The maximum size of a client request, from `jute.maxbuffer`.
     package var requestBytes: Int64 = 0
 
     package init() {}

@@ -1,8 +1,8 @@
-/// Where a server listens for another.
+/// The host and port on which a server accepts connections from other servers.
 package struct PeerAddress: Hashable, Sendable {
     /// A name or an address literal, without brackets.
     package var host: String
-    /// 0 stands for unknown.
+    /// The TCP port, or 0 if it is unknown.
     package var port: Int
 
     package init(host: String, port: Int) {
@@ -10,12 +10,12 @@ package struct PeerAddress: Hashable, Sendable {
         self.port = port
     }
 
-    /// Whether this says nothing about where to connect.
+    /// Whether the address is unusable for connecting, because its host is a wildcard or its port is unknown.
     package var isWildcard: Bool {
         port == 0 || host == "0.0.0.0" || host.utf8.allSatisfy { $0 == UInt8(ascii: "0") || $0 == UInt8(ascii: ":") }
     }
 
-    /// Reads `host:port`, an IPv6 host in brackets; `nil` for anything else.
+    /// Parses `host:port`, where an IPv6 host is in brackets. Returns `nil` for any other text.
     init?(_ text: Substring) {
         guard let colon = text.lastIndex(of: ":"), let port = Int(text[text.index(after: colon)...]),
             (0...65_535).contains(port)
@@ -28,6 +28,6 @@ package struct PeerAddress: Hashable, Sendable {
 }
 
 extension PeerAddress: CustomStringConvertible {
-    /// `host:port`, an IPv6 host in brackets, as it travels.
+    /// The wire format, `host:port`, with brackets around an IPv6 host.
     package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }

@@ -1,8 +1,10 @@
 import ConclaveCore
 
-/// A question between election ports that is answered at once: it shows that a server runs, how far away it is, and its settings.
+/// A ping between election ports, or its immediate reply. It shows that a server is running, measures the round-trip
+/// time, and carries the sender's settings.
 ///
-/// Only Conclave's servers know it. Others take it for a vote in an unknown state, and ignore it.
+/// Only Conclave's servers understand this message. Other servers read it as a vote with an unknown state and ignore
+/// it.
 ///
 /// ```
 /// int length | int 102, in an answer 103 | 36 zeros | long stamp | boolean hasStarved | settings
@@ -22,12 +24,13 @@ package struct PeerPulse: Equatable, Sendable {
     }
 
     package var isAnswer: Bool
-    /// By the clock of the server that asks; the answer repeats it.
+    /// The send time on the pinging server's clock. The reply echoes this value.
     package var stamp: Instant
-    /// The sender has lately stepped down for lack of processor time.
+    /// Whether the sender recently stepped down as leader because it got too little CPU time.
     package var hasStarved: Bool
     package var settings: MemberSettings
-    /// `nil` in questions, and in the answers of releases that do not report delays.
+    /// The sender's recent disk and CPU delays. This is `nil` in pings, and in replies from releases that do not report
+    /// delays.
     package var delays: Delays?
 
     private static let (questionKind, answerKind, paddingBytes) = (Int32(102), Int32(103), 36)
@@ -55,7 +58,7 @@ package struct PeerPulse: Equatable, Sendable {
         return writer.bytes
     }
 
-    /// Reads a message without its length.
+    /// Decodes a message whose length prefix has been removed.
     package init(_ bytes: [UInt8], in range: Range<Int>) throws(DecodingError) {
         var reader = ByteReader(bytes, in: range)
         let kind = try reader.readInt32()

@@ -1,10 +1,10 @@
-/// What a server of an ensemble is doing, as its votes say.
+/// A server's role in its ensemble, as reported in its votes.
 package enum PeerState: Int32, Sendable {
-    /// Electing.
+    /// The server has no leader and is taking part in an election.
     case looking = 0
-    /// Learning from a leader, with a vote.
+    /// The server replicates from a leader as a voting member.
     case following = 1
     case leading = 2
-    /// Learning from a leader, without a vote.
+    /// The server replicates from a leader as a non-voting member.
     case observing = 3
 }

@@ -1,7 +1,8 @@
 import ConclaveCore
 
-/// Entries of logs, asked for and given between election ports. Only Conclave's servers know these messages. Others take them
-/// for votes in an unknown state, and ignore them.
+/// A request for log entries, or its reply, with which servers repair a corrupt log over their election ports. Only
+/// Conclave's servers understand these messages. Other servers read them as votes with an unknown state and ignore
+/// them.
 ///
 /// ```
 /// int length | int 100 | 36 zeros | int count | long zxid …
@@ -10,7 +11,7 @@ import ConclaveCore
 package enum RepairMessage: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package let zxid: Zxid
-        /// As in a log: checksum, length, transaction, end.
+        /// The entry in the log file's format: checksum, length, transaction and end marker.
         package let bytes: [UInt8]
 
         package init(zxid: Zxid, bytes: [UInt8]) {
@@ -23,7 +24,7 @@ package enum RepairMessage: Equatable, Sendable {
     case found([Entry])
 
     package static let countLimit = 1_000
-    /// What the entries of one message may take.
+    /// The maximum total size of the entries in one message.
     package static let entryBytes = min(
         Limits.repairedEntry.value, ElectionNotification.maximumBytes - 44 - 12 * countLimit)
     private static let (wantedKind, foundKind, paddingBytes) = (Int32(100), Int32(101), 36)
@@ -51,7 +52,7 @@ package enum RepairMessage: Equatable, Sendable {
         return writer.bytes
     }
 
-    /// Reads a message without its length.
+    /// Decodes a message whose length prefix has been removed.
     package init(_ bytes: [UInt8], in range: Range<Int>) throws(DecodingError) {
         var reader = ByteReader(bytes, in: range)
         let kind = try reader.readInt32()

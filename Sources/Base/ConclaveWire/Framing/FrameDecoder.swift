@@ -1,32 +1,33 @@
 import ConclaveCore
 
-/// Collects received bytes and cuts them into frames, in place.
+/// Buffers received bytes and splits them into length-prefixed frames without copying.
 ///
 /// ```
 /// buffer   | handed out already | int length | payload | int length | pay…
 ///                                ^ next
 /// ```
 ///
-/// Frames are ranges of `buffer`; nothing is copied out of it. Bytes that were handed out are dropped by `append`, and
-/// only when at least as many of them lie in front as would have to be moved, so each byte is moved once at the most on
-/// average.
+/// Frames are returned as ranges of `buffer`. `append` discards consumed bytes only when they are at least as many as
+/// the pending bytes that must be moved, so on average each byte is moved at most once.
 ///
-/// Memory: what is pending plus at most as much again; a frame is never given room before its bytes are there, so a
-/// length alone costs nothing. The caller bounds what is pending by taking out all frames before it appends more.
+/// The buffer holds at most twice the pending bytes. No space is reserved for a frame before its bytes arrive, so a
+/// large length prefix alone costs no memory. The caller bounds the pending bytes by taking all frames before appending
+/// more.
 @usableFromInline
 package struct FrameDecoder: Sendable {
-    /// Received bytes. A ``ByteReader`` over it must be gone before the next `append`, or that copies the whole buffer.
+    /// The received bytes. Release any ``ByteReader`` over them before the next `append`, or copy-on-write duplicates
+    /// the whole buffer.
     @usableFromInline package private(set) var buffer: [UInt8]
     /// The largest payload that is accepted. May be changed between two frames.
     @usableFromInline package var maximumBytes: Int
-    /// The first byte not handed out.
+    /// The offset of the first unconsumed byte.
     @usableFromInline var next: Int
-    /// How much of a frame that was passed over is still to come, and is dropped when it does.
+    /// The number of bytes of a skipped frame that have yet to arrive. They are discarded on arrival.
     package private(set) var skippedBytes = 0
 
-    /// An empty buffer that has grown beyond this is given back rather than kept for the next frame.
+    /// An empty buffer with a larger capacity than this is freed instead of being reused.
     package static let retainedBytes = 131_072
-    /// A buffer that a single frame has made longer than this is given back at once; see ``releaseLongBuffer()``.
+    /// The capacity above which ``releaseLongBuffer()`` frees the buffer.
     package static let longBytes = 1 << 20
 
     package init(maximumBytes: Int = FrameLimit.defaultMaximumBytes) {
@@ -35,11 +36,11 @@ package struct FrameDecoder: Sendable {
         next = 0
     }
 
-    /// Received, not yet handed out.
+    /// The number of bytes received but not yet returned in a frame.
     @inlinable
     package var pendingBytes: Int { buffer.count - next }
 
-    /// Takes received bytes. Ranges handed out before are void afterwards.
+    /// Appends received bytes. This invalidates all previously returned ranges.
     package mutating func append(_ bytes: Span<UInt8>) {
         compact()
         var bytes = bytes
@@ -52,12 +53,12 @@ package struct FrameDecoder: Sendable {
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 
-    /// Passes over the frame that ``nextFrame()`` has refused as too long. What follows it can be read again; the frame itself
-    /// costs no memory, however long it is.
+    /// Skips the frame that ``nextFrame()`` rejected as too long, so that decoding can continue after it. The rest of
+    /// the skipped frame is never buffered.
     ///
-    /// - Parameter headBytes: how many of its first bytes are wanted; not more than ``maximumBytes``.
-    /// - Returns: where they lie in ``buffer``, valid until the next `append`; `nil` if they have not all come yet, or if
-    ///   the next frame is not too long.
+    /// - Parameter headBytes: the number of leading payload bytes to return, at most ``maximumBytes``.
+    /// - Returns: the range of those bytes in ``buffer``, valid until the next `append`. It is `nil` if they have not
+    ///   all arrived, or if the next frame is not too long.
     package mutating func skipFrame(keeping headBytes: Int) -> Range<Int>? {
         var reader = ByteReader(buffer, in: next..<buffer.count)
         guard let length = try? reader.readInt32(), Int(length) > maximumBytes, headBytes <= maximumBytes,
@@ -70,10 +71,11 @@ package struct FrameDecoder: Sendable {
         return start..<(start + headBytes)
     }
 
-    /// Takes the next whole frame.
+    /// Consumes the next complete frame.
     ///
-    /// - Returns: where its payload lies in `buffer`, valid until the next `append`; `nil` if more bytes are needed.
-    /// - Throws: for a length that no frame may have; it throws again on every later call.
+    /// - Returns: the range of its payload in `buffer`, valid until the next `append`, or `nil` if more bytes are
+    ///   needed.
+    /// - Throws: if the length is negative or too large. The frame is not consumed, so later calls throw again.
     @inlinable
     package mutating func nextFrame() throws(FramingError) -> Range<Int>? {
         guard buffer.count - next >= 4 else { return nil }
@@ -88,14 +90,14 @@ package struct FrameDecoder: Sendable {
         return start..<next
     }
 
-    /// Takes back the frame that ``nextFrame()`` has just handed out: it is the next one again.
+    /// Undoes the last ``nextFrame()``, so that the next call returns the same frame again.
     package mutating func putBack(_ frame: Range<Int>) { next = frame.lowerBound - 4 }
 
-    /// Gives the space of a long frame back as soon as the frame has been handed out and read. Ranges handed out before are
-    /// void afterwards.
+    /// Frees the memory of a large frame after that frame has been consumed. This invalidates all previously returned
+    /// ranges.
     ///
-    /// For whoever takes frames of many megabytes now and then: ``append(_:)`` keeps the space as long as frames follow each
-    /// other closely.
+    /// Call this if frames occasionally have many megabytes, because ``append(_:)`` keeps the capacity as long as
+    /// frames arrive back to back.
     package mutating func releaseLongBuffer() {
         guard buffer.capacity > Self.longBytes, pendingBytes <= Self.retainedBytes else { return }
         buffer = Array(buffer[next...])

@@ -1,15 +1,15 @@
 import ConclaveCore
 
-/// How large frames of clients may be.
+/// The size limit for frames sent by clients.
 package enum FrameLimit {
     /// The largest frame that is accepted unless configured otherwise: 2^20 - 1 bytes, the length field not counted.
     package static let defaultMaximumBytes = Limits.request.value
 }
 
-/// Why received bytes are no frame. The connection they came on is beyond repair.
+/// An invalid length prefix. The connection must be closed, unless the decoder is told to skip an oversized frame.
 @usableFromInline
 package enum FramingError: Error, Equatable, Sendable {
     case negativeLength(Int32)
-    /// Longer than the decoder's limit.
+    /// The frame is longer than the decoder's limit.
     case tooLong(Int32)
 }

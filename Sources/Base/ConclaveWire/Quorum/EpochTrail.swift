@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// The newest epochs of a history whose leaders had a quorum and knew of ids. Leaders hand it to their learners.
+/// A record of the most recent epochs in a transaction history, which leaders send to their followers and observers. It
+/// includes only epochs whose leader had a quorum and supported history ids.
 ///
-/// It shows where two copies of one history have parted, also when the logs of that time are gone. Each entry is true by itself:
-/// a trail with holes proves less, and nothing wrong.
+/// Comparing two records shows where two copies of a history diverged, even after the logs from that time have been
+/// deleted. Each entry is valid on its own, so missing entries can hide a divergence but never suggest a false one.
 ///
 /// ```
 /// int count | (int epoch | long tag | long before) …
@@ -11,15 +12,16 @@ import ConclaveCore
 package struct EpochTrail: Equatable, Sendable {
     private struct Entry: Equatable, Sendable {
         let epoch: Int64
-        /// Random. A majority that starts from old disks counts epochs again, with other tags.
+        /// A random value that distinguishes epochs with the same number. A majority that restarts from old disks
+        /// reuses epoch numbers, but draws different tags.
         let tag: Int64
-        /// The last transaction in front of the epoch.
+        /// The last transaction before this epoch began.
         let before: Zxid
     }
 
     private static let limit = Limits.epochTrail.value
 
-    /// The oldest first.
+    /// The recorded epochs, oldest first.
     private var entries: [Entry] = []
 
     package init() {}
@@ -29,17 +31,20 @@ package struct EpochTrail: Equatable, Sendable {
         entries = entries.filter { $0.epoch < epoch }.suffix(Self.limit - 1) + [entry]
     }
 
-    /// The begin of an epoch is no transaction: what lies in front of it, as far as that is known.
+    /// Returns the last real transaction at or before `zxid`. A zxid with counter 0 only marks the start of an epoch,
+    /// so it maps to the last transaction before that epoch, if the epoch is recorded.
     package func lastTransaction(through zxid: Zxid) -> Zxid {
         zxid.counter == 0 ? entries.last { $0.epoch == zxid.epoch }?.before ?? zxid : zxid
     }
 
-    /// The last transaction of this history in front of one that it is known to lack.
+    /// If the record proves that this history lacks `zxid`, returns this history's last transaction before `zxid`.
+    /// Otherwise returns `nil`.
     package func fork(before zxid: Zxid) -> Zxid? {
         entries.first { $0.before < zxid && zxid.epoch < $0.epoch }?.before
     }
 
-    /// The first epoch up to a limit that both have had, each its own.
+    /// Returns the first epoch, up to the epoch of `last`, that both records contain with different tags. Such an epoch
+    /// proves that the histories have diverged.
     package func twinEpoch(in other: EpochTrail, through last: Zxid) -> Int64? {
         entries.first { own in
             own.epoch <= last.epoch && other.entries.contains { $0.epoch == own.epoch && $0.tag != own.tag }

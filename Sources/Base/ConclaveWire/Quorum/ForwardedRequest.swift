@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The data of REQUEST: what a client of a learner wants from the leader.
+/// The payload of a REQUEST packet, in which a follower or observer forwards a client's request to the leader.
 ///
 /// ```
 /// long session | int cxid | int operation | the client's request as it came
@@ -34,7 +34,7 @@ package struct ForwardedRequest: Equatable, Sendable {
         body = SharedBytes(restOf: reader)
     }
 
-    /// Appends the REQUEST that carries it.
+    /// Appends a complete REQUEST packet that carries this request and the client's identities.
     package func encode(identities: [Identity]?, into writer: inout ByteWriter) {
         let (kind, zxid) = (QuorumPacket.Kind.request.rawValue, QuorumPacket.noZxid.rawValue)
         writer.writeWords((kind.word, zxid.upperWord, zxid.lowerWord, Int32(Self.headerBytes + body.count).word))

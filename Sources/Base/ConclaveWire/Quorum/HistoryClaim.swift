@@ -1,8 +1,9 @@
 import ConclaveCore
 
-/// Tells one line of transactions from all others. Zxids do not: every ensemble begins to count at 0x100000001.
+/// A random id that distinguishes one ensemble's transaction history from all others. Zxids cannot do that, because
+/// every ensemble starts counting at 0x100000001.
 package struct HistoryID: Hashable, Sendable, CustomStringConvertible {
-    /// Never 0, which stands for none on the wire and in files.
+    /// The id's value. It is never 0, because 0 means "no id" on the wire and in files.
     package let rawValue: Int64
 
     package init?(rawValue: Int64) {
@@ -12,23 +13,23 @@ package struct HistoryID: Hashable, Sendable, CustomStringConvertible {
 
     package init(random: UInt64) { rawValue = Int64(bitPattern: max(1, random)) }
 
-    /// Sixteen hexadecimal digits.
+    /// The id as sixteen hexadecimal digits.
     package var description: String {
         let digits = String(UInt64(bitPattern: rawValue), radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }
 
-/// What a server knows of the id of its history.
+/// The status of a server's history id: absent, proposed by a leader, or stored by a quorum.
 ///
 /// ```
 /// long id, 0 for none | int epoch in which it was proposed, 0 if it is settled
 /// ```
 package enum HistoryClaim: Equatable, Sendable {
     case unnamed
-    /// A leader has proposed it. A later one may propose another.
+    /// The leader of this epoch has proposed the id. A later leader may still propose a different id.
     case proposed(HistoryID, epoch: Int64)
-    /// A quorum has stored it. Only such an id keeps servers apart.
+    /// A quorum has stored the id, so it is final. Servers refuse each other only if their settled ids differ.
     case settled(HistoryID)
 
     package var id: HistoryID? {
@@ -40,7 +41,7 @@ package enum HistoryClaim: Equatable, Sendable {
 
     package var settledID: HistoryID? { if case .settled(let id) = self { id } else { nil } }
 
-    /// The other's id, if the two are known to be of different histories.
+    /// Returns the other server's id if both ids are settled and differ, which proves that the histories differ.
     package func rival(in other: HistoryClaim?) -> HistoryID? {
         guard let own = settledID, let theirs = other?.settledID, own != theirs else { return nil }
         return theirs
@@ -62,14 +63,14 @@ package enum HistoryClaim: Equatable, Sendable {
         }
     }
 
-    /// As the data of UPTODATE.
+    /// The claim encoded as the payload of an UPTODATE packet.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 12)
         encode(into: &writer)
         return writer.bytes
     }
 
-    /// `nil` for what other releases send.
+    /// Decodes a claim from a packet's payload. Returns `nil` if the sender's release does not include a claim.
     package init?(_ data: [UInt8]?) {
         var reader = ByteReader(data ?? [])
         guard let claim = try? HistoryClaim(from: &reader) else { return nil }
@@ -77,18 +78,21 @@ package enum HistoryClaim: Equatable, Sendable {
     }
 }
 
-/// The data of DIFF, TRUNC and SNAP, for learners that know of ids: how the leader's history stands to theirs.
+/// The payload of a DIFF, TRUNC or SNAP packet for learners that support history ids. It lets the learner check whether
+/// its history has diverged from the leader's.
 ///
 /// ```
 /// claim | long shared, -1 if unknown | boolean hasDigest | long digest | trail
 /// ```
 package struct HistoryOffer: Equatable, Sendable {
     package var claim: HistoryClaim
-    /// The leader's newest transaction that is not behind the learner's last one, if it has that in memory.
+    /// The leader's newest transaction at or before the learner's last zxid, or `nil` if the leader's in-memory log
+    /// does not reach back that far.
     package var shared: Zxid?
-    /// That of the leader's tree after that one; without it, after the learner's last transaction.
+    /// The digest of the leader's tree after the transaction `shared` or, if `shared` is `nil`, after the learner's
+    /// last transaction.
     package var digest: Int64?
-    /// With the epoch of this leader.
+    /// The leader's record of recent epochs, including its current epoch.
     package var trail: EpochTrail
 
     package init(_ claim: HistoryClaim, shared: Zxid?, digest: Int64?, trail: EpochTrail) {
@@ -98,7 +102,7 @@ package struct HistoryOffer: Equatable, Sendable {
         self.digest = digest
     }
 
-    /// `nil` for what other releases send.
+    /// Decodes an offer from a packet's payload. Returns `nil` if the sender's release does not include an offer.
     package init?(_ data: [UInt8]?) {
         var reader = ByteReader(data ?? [])
         do {

@@ -1,25 +1,27 @@
 import ConclaveCore
 
-/// The data of FOLLOWERINFO and OBSERVERINFO: who a learner is.
+/// The payload of FOLLOWERINFO and OBSERVERINFO, with which a learner (a follower or observer) introduces itself to the
+/// leader.
 ///
 /// ```
 /// long serverid | int protocolVersion | long configVersion | int leaseMilliseconds
 /// ```
 ///
-/// Old releases send less: the version and the configuration's version may be missing, or all of it. Only Conclave's
-/// learners send the last part; Apache's leaders do not read it.
+/// Old releases omit the two versions, or the entire payload. Only Conclave's learners send the lease, which Apache's
+/// leaders ignore.
 package struct LearnerInfo: Equatable, Sendable {
-    /// The protocol spoken since release 3.4, with epochs acknowledged on their own.
+    /// The protocol version since Apache ZooKeeper 3.4, in which a new epoch is acknowledged in a separate step.
     package static let protocolVersion: Int32 = 0x10000
 
-    /// `nil` for a learner without a number.
+    /// The learner's id, or `nil` if it sent none.
     package var serverID: ServerID?
     package var protocolVersion: Int32
     /// The version of the learner's committed configuration.
     package var configurationVersion: Int64
-    /// For how long after a PING this learner helps nobody else to lead; `nil` if it knows nothing of leases and heartbeats.
+    /// How long after each PING this learner promises not to help elect another leader. It is `nil` if the learner does
+    /// not support leases and heartbeats.
     package var leaseMilliseconds: Int32?
-    /// It has lost data, and may have promised another leader what it no longer knows.
+    /// Whether the learner has lost data, and may therefore have forgotten promises that it made to another leader.
     package var hasForgotten = false
 
     package init(
@@ -32,10 +34,10 @@ package struct LearnerInfo: Equatable, Sendable {
         self.configurationVersion = configurationVersion
     }
 
-    /// Reads what is there; a learner that tells nothing has no number.
+    /// Decodes the fields that are present. An empty payload gives a learner without an id.
     package init(_ data: [UInt8]?) {
         var reader = ByteReader(data ?? [])
-        // Each part may be missing, and then stands for its oldest value.
+        // Each field may be missing, in which case it gets the value that the oldest releases imply.
         serverID = (try? reader.readInt64()).map(ServerID.init(rawValue:))
         protocolVersion = (try? reader.readInt32()) ?? 0
         configurationVersion = (try? reader.readInt64()) ?? 0
@@ -43,7 +45,7 @@ package struct LearnerInfo: Equatable, Sendable {
         if reader.offset >= 20, reader.remaining == 1 { hasForgotten = (try? reader.readBool()) == true }
     }
 
-    /// 20 bytes, four more with a lease, and one more if it has forgotten.
+    /// The encoded payload: 20 bytes, plus four with a lease, plus one if the learner has lost data.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 24)
         writer.writeInt64(serverID?.rawValue ?? -1)
@@ -55,20 +57,21 @@ package struct LearnerInfo: Equatable, Sendable {
     }
 }
 
-/// The data of LEADERINFO. The epoch is in the packet's zxid.
+/// The payload of LEADERINFO, with which the leader proposes its new epoch. The epoch itself is in the packet's zxid.
 ///
 /// ```
 /// int protocolVersion | boolean confirmsSessions | int beatMilliseconds | claim
 /// ```
 ///
-/// Only Conclave's leaders send more than the version; Apache's learners do not read it.
+/// Only Conclave's leaders send the fields after the version, and Apache's learners ignore them.
 package struct LeaderInfo: Equatable, Sendable {
     package var protocolVersion: Int32
-    /// Whether this leader says that a session lives only when a quorum has followed it since it was asked.
+    /// Whether this leader reports a session as alive only after a quorum has confirmed its leadership since the query
+    /// arrived.
     package var confirmsSessions: Bool
-    /// The time between two PINGs of this leader at the most; 0 if it promises none.
+    /// The longest interval between two PINGs from this leader, or 0 if it makes no such promise.
     package var beatMilliseconds: Int32
-    /// `nil` from a leader that knows nothing of ids.
+    /// The status of the leader's history id, or `nil` if the leader does not support history ids.
     package var history: HistoryClaim?
 
     package init(
@@ -88,7 +91,7 @@ package struct LeaderInfo: Equatable, Sendable {
         history = try? HistoryClaim(from: &reader)
     }
 
-    /// 4, 5, 9 or 21 bytes.
+    /// The encoded payload, which has 4, 5, 9 or 21 bytes depending on the optional fields.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 9)
         writer.writeInt32(protocolVersion)
@@ -100,12 +103,12 @@ package struct LeaderInfo: Equatable, Sendable {
     }
 }
 
-/// The data of ACKEPOCH: `int currentEpoch | claim`. The learner's last zxid is the packet's.
+/// The payload of ACKEPOCH: `int currentEpoch | claim`. The packet's zxid field holds the learner's last zxid.
 package struct AckEpoch: Equatable, Sendable {
-    /// The epoch whose history the learner has; `nil` if it had promised the new epoch before and so may not be counted
-    /// again (on the wire -1).
+    /// The epoch of the learner's current history. It is `nil` (-1 on the wire) if the learner had already accepted the
+    /// new epoch, in which case this acknowledgement must not count towards the quorum.
     package var currentEpoch: Int64?
-    /// Only in answer to a leader that has told its own.
+    /// The status of the learner's history id. It is sent only if the leader has sent its own status.
     package var history: HistoryClaim?
 
     package init(currentEpoch: Int64?) { self.currentEpoch = currentEpoch }
@@ -117,7 +120,7 @@ package struct AckEpoch: Equatable, Sendable {
         history = try? HistoryClaim(from: &reader)
     }
 
-    /// 4 or 16 bytes.
+    /// The encoded payload: 4 bytes, or 16 bytes with `history`.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 4)
         writer.writeInt32(currentEpoch.map(Int32.init(truncatingIfNeeded:)) ?? -1)

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// One step of SASL between servers.
+/// One message of the SASL exchange between two servers.
 ///
 /// ```
 /// long magic | int status | buffer token
@@ -33,7 +33,7 @@ package struct LoginPacket: Equatable, Sendable {
         return writer.bytes
     }
 
-    /// Takes a packet off the start of what was received so far; `nil` if more bytes are needed.
+    /// Removes and returns the packet at the start of `bytes`. Returns `nil` if more bytes are needed.
     package static func take(from bytes: inout [UInt8]) throws(DecodingError) -> LoginPacket? {
         guard bytes.count >= 16 else { return nil }
         var reader = ByteReader(bytes)

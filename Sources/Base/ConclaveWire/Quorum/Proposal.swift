@@ -1,13 +1,15 @@
 import ConclaveCore
 
-/// A transaction as the bytes that are logged, proposed and applied: header, record, and the digest where there is one.
+/// An encoded transaction, in the form that is logged, proposed and applied: a header, a record and an optional digest.
 ///
-/// The bytes are made once and shared by the log, the tree, all followers, and whoever catches up later. They are always well-formed.
+/// The bytes are encoded once and shared by the log, the tree and all followers, including those that catch up later.
+/// They are always well-formed.
 package struct Proposal: Equatable, Sendable {
     package let zxid: Zxid
-    /// May hold other transactions too, see ``ProposalEncoder`` and ``QuorumPacketDecoder``.
+    /// The buffer that contains this transaction. It may hold other transactions too; see ``ProposalEncoder`` and
+    /// ``QuorumPacketDecoder``.
     package let buffer: [UInt8]
-    /// Where this one lies in the buffer.
+    /// The range of this transaction within `buffer`.
     package let range: Range<Int>
 
     init(_ zxid: Zxid, at range: Range<Int>, of buffer: [UInt8]) {
@@ -24,7 +26,7 @@ package struct Proposal: Equatable, Sendable {
 
     package init(body: [UInt8]?) throws(DecodingError) { try self.init(sharing: body.map(SharedBytes.init)) }
 
-    /// Checks the data of a PROPOSAL or INFORM.
+    /// Validates the payload of a PROPOSAL or INFORM packet, and wraps it without copying.
     package init(sharing body: SharedBytes?) throws(DecodingError) {
         guard let body else { throw .null("proposal") }
         var reader = body.reader
@@ -45,18 +47,18 @@ package struct Proposal: Equatable, Sendable {
 
     package var operation: OperationCode { OperationCode(rawValue: field(at: 28)) }
     package var byteCount: Int { range.count }
-    /// As ``TransactionCodec`` writes it. Cost: a copy.
+    /// A copy of the encoded transaction, in the format of ``TransactionCodec``.
     package var body: [UInt8] { Array(buffer[range]) }
-    /// Whether it creates or closes a session. All others consist of ``ChangeRecord``s.
+    /// Whether this transaction creates or closes a session. All other transactions consist of ``ChangeRecord``s.
     package var changesSession: Bool { operation == .createSession || operation == .closeSession }
 
-    /// Cost: decodes it, with a copy of every path and value.
+    /// The decoded transaction. Each access decodes it again and copies every path and value.
     package var transaction: Transaction {
         var reader = ByteReader(buffer, in: range)
         do { return try TransactionCodec.decode(&reader) } catch { malformed(error) }
     }
 
-    /// Whether it is a multi with a part that has failed. Nothing of such a one is applied.
+    /// Whether this is a multi in which an operation failed, so that none of its operations is applied.
     package var isFailedMulti: Bool {
         guard operation == .multi else { return false }
         var reader = records
@@ -69,8 +71,9 @@ package struct Proposal: Equatable, Sendable {
         return false
     }
 
-    /// Reads its records, whose ranges are those of ``buffer``. Not if it ``changesSession``.
-    /// - Returns: the digest after them.
+    /// Calls `body` for each change record, whose ranges refer to ``buffer``. This must not be called if
+    /// ``changesSession`` is true.
+    /// - Returns: the tree digest that follows the records, if any.
     @discardableResult
     package func forEachRecord(_ body: (ChangeRecord, [ACL]?) -> Void) -> TreeDigest? {
         var reader = records
@@ -80,7 +83,7 @@ package struct Proposal: Equatable, Sendable {
         } catch { malformed(error) }
     }
 
-    /// Appends a PROPOSAL or an INFORM that carries it.
+    /// Appends a PROPOSAL or INFORM packet that carries this transaction.
     package func encode(as kind: QuorumPacket.Kind, into writer: inout ByteWriter) {
         writer.writeWords(
             (kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, Int32(byteCount).word),
@@ -94,7 +97,7 @@ package struct Proposal: Equatable, Sendable {
 
     @inline(__always)
     private func field<Number: FixedWidthInteger & BitwiseCopyable>(at offset: Int) -> Number {
-        // SAFETY: Every proposal begins with a whole header, and only fields of that are asked for.
+        // SAFETY: Every proposal begins with a complete header, and callers pass only the offsets of header fields.
         Number(
             bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(
                 fromUncheckedByteOffset: range.lowerBound &+ offset, as: Number.self))
@@ -109,8 +112,8 @@ package struct Proposal: Equatable, Sendable {
     }
 }
 
-/// The data of COMMITANDACTIVATE and INFORMANDACTIVATE: who leads under the new configuration, and to observers the
-/// proposal itself.
+/// The payload of COMMITANDACTIVATE and INFORMANDACTIVATE, which commit a reconfiguration. It names the leader of the
+/// new configuration and, for observers, includes the proposal itself.
 ///
 /// ```
 /// long designated leader | proposal, only in INFORMANDACTIVATE

@@ -2,14 +2,16 @@ import ConclaveCore
 
 /// Encodes consecutive transactions into one buffer, which their ``Proposal``s then share.
 ///
-/// A transaction is appended whole, or written as it is validated: `begin`, `add` for each change, then `end` or `discard`.
+/// Either pass a complete transaction to `append`, or build it during validation: call `begin`, then `add` for each
+/// change, then `end` or `discard`.
 package struct ProposalEncoder: Sendable {
-    /// A proposal keeps its whole buffer alive. So a buffer ends with the transaction that takes it past this size.
+    /// A buffer counts as full once it reaches this size. The size is limited because each proposal keeps its whole
+    /// buffer alive.
     package static let bufferBytes = 32 << 10
 
     private var writer = ByteWriter()
     private var entries: [(zxid: Zxid, end: Int)] = []
-    /// Of the transaction that has begun.
+    /// The header of the transaction that is being built.
     private var header = TransactionHeader(session: .none, cxid: 0, zxid: .zero, timeMilliseconds: 0)
     private var operation = OperationCode.error
 
@@ -23,7 +25,7 @@ package struct ProposalEncoder: Sendable {
         entries.append((transaction.header.zxid, writer.count))
     }
 
-    /// - Parameter parts: of a multi; `nil` for a single change.
+    /// Starts a transaction. `parts` is the number of operations in a multi, or `nil` for a single change.
     package mutating func begin(_ header: TransactionHeader, parts: Int?) {
         self.header = header
         guard let parts else { return operation = .error }
@@ -32,14 +34,15 @@ package struct ProposalEncoder: Sendable {
         writer.writeInt32(Int32(parts))
     }
 
-    /// - Parameter bytes: what the record's data is a range of.
+    /// Adds a change to the current transaction. The record's data range refers to `bytes`.
     package mutating func add(_ record: ChangeRecord, path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]? = nil) {
         let start = open(record.operation, then: Span())
         record.encode(path: path, bytes, acl, into: &writer)
         if operation == .multi { writer.closeLength(at: start) }
     }
 
-    /// The same for a setData, whose path and value stand in the request's bytes as they do in the record.
+    /// Adds a setData change by copying its path and data straight from the request's bytes, which have the same layout
+    /// as the record.
     package mutating func add(set: WriteRequest, version: Int32, _ bytes: Span<UInt8>) {
         let fields = (set.path.lowerBound - 4)..<(set.data?.upperBound ?? set.path.upperBound + 4)
         let start = open(.setData, then: bytes.extracting(fields))
@@ -47,12 +50,13 @@ package struct ProposalEncoder: Sendable {
         if operation == .multi { writer.closeLength(at: start) }
     }
 
-    /// Writes what stands before a record, and its first bytes.
-    /// - Returns: where the record begins.
+    /// Writes the header that precedes a record, followed by `bytes` as the start of that record.
+    /// - Returns: the offset at which the record begins.
     @inline(__always)
     private mutating func open(_ type: OperationCode, then bytes: Span<UInt8>) -> Int {
         if operation == .multi {
-            // When the reference replays a multi with a create2 in it, it silently leaves the node out (observed).
+            // Store create2 as create. Apache ZooKeeper was observed to drop the node silently when it replays a multi
+            // that contains a create2.
             writer.writeWords(((type == .create2 ? .create : type).rawValue.word, UInt32(0)), then: bytes)
         } else {
             operation = type
@@ -66,10 +70,10 @@ package struct ProposalEncoder: Sendable {
         entries.append((header.zxid, writer.count))
     }
 
-    /// Drops the transaction that has begun.
+    /// Discards the transaction that is being built.
     package mutating func discard() { writer.truncate(to: entries.last?.end ?? 0) }
 
-    /// Ends the buffer and appends its transactions to a queue. Cost: one allocation.
+    /// Appends the finished transactions to `proposals`, and starts a new buffer. Cost: one allocation.
     package mutating func seal(into proposals: inout RingBuffer<Proposal>) {
         guard !isEmpty else { return }
         var sealed = ByteWriter()

@@ -1,42 +1,43 @@
 import ConclaveCore
 
-/// Cuts the bytes of a connection between servers into packets.
+/// Splits the byte stream of a connection between servers into packets.
 ///
 /// ```
 /// buffer   | handed out already | whole packet | packet, its end not yet th…
 ///                                ^ start                   ^ start + wanted
 /// ```
 ///
-/// A packet has no length in front, so its end is found by walking over its lengths. Where the bytes run out, `wanted`
-/// remembers how many there must be before another walk can get further: many small pieces of one packet cost as little
-/// as one piece. A length costs nothing before its bytes are there.
+/// Packets have no length prefix, so the decoder finds the end of a packet by scanning its length fields. If the packet
+/// is incomplete, `wanted` records how many bytes the scan needs to make progress, so a packet that arrives in many
+/// pieces is not rescanned for each piece. No memory is reserved before the bytes arrive.
 ///
-/// A packet's payload lies in the decoder's buffer, and should be gone before the next `append`. Transactions are kept for longer: a
-/// run of them is copied into one buffer, which holds nothing else and which they share.
+/// A payload shares the decoder's buffer and should be released before the next `append`. Transactions are kept for
+/// longer, so each run of consecutive transactions is copied into a separate buffer that they share.
 ///
-/// Between packets the stream may turn into something else, the raw snapshot: ``takeRest()`` gives back what was received
-/// behind the last packet.
+/// A raw snapshot can follow a packet on the same stream. ``takeRest()`` returns the bytes received after the last
+/// packet for that purpose.
 package struct QuorumPacketDecoder: Sendable {
-    /// The longest data that is accepted in bytes; the identities behind it may take as much again.
+    /// The maximum size of a packet's data. The same limit applies separately to its identities.
     package let maximumBytes: Int
     private var buffer: [UInt8] = []
     private var start = 0
-    /// How many bytes behind `start` must be there before it is worth looking at the packet.
+    /// The number of bytes from `start` that must be buffered before scanning the packet again can make progress.
     private var wanted = QuorumPacket.minimumBytes
-    /// How far a walk has come over the identities of the packet at `start`, so that the next one goes on there.
+    /// The position at which to resume scanning the identities of the incomplete packet at `start`.
     private var walked: (offset: Int, textsLeft: Int)?
-    /// The copy of a run of transactions that is being handed out, and how far.
+    /// The copy of the current run of transaction packets, and the number of its bytes already consumed.
     private var run: (bytes: [UInt8], taken: Int) = ([], 0)
-    /// Those of the last request. A client's requests come in rows.
+    /// A cache of the last request's identities, both encoded and decoded. Consecutive requests often come from the
+    /// same client.
     private var known: (bytes: [UInt8], identities: [Identity]) = ([], [])
 
-    /// Longer identities are not remembered.
+    /// Identity lists with a larger encoded size than this are not cached.
     private static let knownBytes = 1_024
 
-    /// - Parameter maximumBytes: the longest data.
+    /// Creates a decoder that rejects packets whose data exceeds `maximumBytes`.
     package init(maximumBytes: Int = Limits.packet.value) { self.maximumBytes = maximumBytes }
 
-    /// Received, not yet handed out.
+    /// The number of bytes received but not yet returned in a packet.
     package var pendingBytes: Int { buffer.count - start }
 
     package mutating func append(_ bytes: Span<UInt8>) {
@@ -45,9 +46,9 @@ package struct QuorumPacketDecoder: Sendable {
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 
-    /// Takes the next whole packet; `nil` if more bytes are needed.
+    /// Consumes the next complete packet, or returns `nil` if more bytes are needed.
     ///
-    /// - Throws: for bytes that no packet begins with; it throws again on every later call.
+    /// - Throws: if the bytes are not a valid packet. Every later call then throws again.
     package mutating func next() throws(QuorumPacketError) -> QuorumPacket? {
         guard pendingBytes >= wanted, let layout = try layout() else { return nil }
         var packet = QuorumPacket(layout.kind, zxid: layout.zxid)
@@ -63,8 +64,8 @@ package struct QuorumPacketDecoder: Sendable {
         return packet
     }
 
-    /// Gives up all bytes that were received behind the last packet: they are no packets. What is appended afterwards is
-    /// again.
+    /// Removes and returns all bytes after the last decoded packet, for when a raw snapshot follows. Bytes that are
+    /// appended later are decoded as packets again.
     package mutating func takeRest() -> [UInt8] {
         defer {
             buffer = []
@@ -76,17 +77,17 @@ package struct QuorumPacketDecoder: Sendable {
         return start == 0 ? buffer : Array(buffer[start...])
     }
 
-    /// Where the parts of a whole packet lie.
+    /// The positions of a complete packet's fields within the buffer.
     private struct Layout {
         let kind: QuorumPacket.Kind
         let zxid: Zxid
         let data: Range<Int>?
         let hasIdentities: Bool
-        /// The vector with its count, to the end of the packet.
+        /// The range of the identity list, from its count to the end of the packet.
         let identities: Range<Int>
     }
 
-    /// Walks over the packet at `start`; `nil`, with `wanted` raised, if it is not whole.
+    /// Scans the packet at `start`. If the packet is incomplete, this raises `wanted` and returns `nil`.
     private mutating func layout() throws(QuorumPacketError) -> Layout? {
         var position = start
         guard let kindNumber = int32(at: &position) else { return nil }
@@ -102,7 +103,7 @@ package struct QuorumPacketDecoder: Sendable {
         }
         let identities = position
         guard let count = int32(at: &position) else { return nil }
-        // Two texts for each, with a length in front.
+        // Each identity has two length-prefixed strings, so it takes at least 8 bytes.
         guard count >= -1, 8 * Int(count) <= maximumBytes else { throw .badIdentities }
         var textsLeft = 2 * max(0, Int(count))
         if let walked { (position, textsLeft) = (start + walked.offset, walked.textsLeft) }
@@ -121,7 +122,7 @@ package struct QuorumPacketDecoder: Sendable {
             kind: kind, zxid: zxid, data: data, hasIdentities: count >= 0, identities: identities..<position)
     }
 
-    /// Reads a number and steps behind it; `nil`, with `wanted` raised, if it is not there yet.
+    /// Reads an integer and advances `position`. If its bytes have not arrived, this raises `wanted` and returns `nil`.
     @inline(__always)
     private mutating func int32(at position: inout Int) -> Int32? {
         guard position + 4 <= buffer.count else {
@@ -133,11 +134,13 @@ package struct QuorumPacketDecoder: Sendable {
         return Int32(bigEndian: unsafe buffer.span.bytes.unsafeLoadUnaligned(fromByteOffset: position, as: Int32.self))
     }
 
-    /// The data of the packet at `start`, out of the copy of its run.
+    /// Returns the payload of the transaction packet at `start`, as a slice of a buffer that is copied once for the
+    /// whole run of such packets.
     private mutating func transaction(at data: Range<Int>, of layout: Layout) -> SharedBytes {
         guard !layout.hasIdentities else { return SharedBytes(Array(buffer[data])) }
         if run.bytes.isEmpty {
-            // An array that is made of a slice may be the buffer itself, with all its spare room.
+            // Copy explicitly, because `Array(slice)` can share the decoder's buffer and keep all its spare capacity
+            // alive.
             var copy = ByteWriter()
             copy.writeSpan(buffer.span.extracting(start..<endOfRun(layout)))
             run.bytes = copy.bytes
@@ -148,11 +151,12 @@ package struct QuorumPacketDecoder: Sendable {
         return SharedBytes(restOf: ByteReader(bytes, in: data.lowerBound + shift..<data.upperBound + shift))
     }
 
-    /// Where the whole packets end that follow the first and are like it: of its kind, with data, without identities.
+    /// Returns the end offset of the run that starts with `first`: consecutive complete packets of the same kind, with
+    /// data and without identities.
     private func endOfRun(_ first: Layout) -> Int {
         var end = first.identities.upperBound
         var reader = ByteReader(buffer, in: end..<max(end, min(buffer.count, start + ProposalEncoder.bufferBytes)))
-        // Whatever cannot be read ends the run, and is judged when its turn comes.
+        // An incomplete or invalid packet ends the run. Any error is reported later, when that packet is decoded.
         while (try? reader.readInt32()) == first.kind.rawValue, (try? reader.skip(8)) != nil,
             (try? reader.readRange()) != nil, (try? reader.readInt32()) == -1
         {
@@ -161,15 +165,15 @@ package struct QuorumPacketDecoder: Sendable {
         return end
     }
 
-    /// The vector that `layout()` has walked over; null texts count as empty.
+    /// Decodes the identity list that `layout()` has scanned. Null strings are treated as empty.
     ///
-    /// Texts that are not UTF-8 are repaired, as in the lists they are compared with: one odd client must not cost a
-    /// learner its connection.
+    /// Invalid UTF-8 is replaced instead of rejected, as it is in the ACLs that the identities are compared with. One
+    /// client's odd identity must not break a learner's connection to the leader.
     private mutating func identities(in range: Range<Int>) -> [Identity] {
         if buffer.span.extracting(range).hasSameBytes(as: known.bytes.span) { return known.identities }
         var reader = ByteReader(buffer, in: range.lowerBound + 4..<range.upperBound)
         var identities: [Identity] = []
-        // Cannot throw: the lengths were checked.
+        // `layout()` has validated the lengths, so these reads fail only at the end of the list.
         while let scheme = try? reader.readRange() ?? 0..<0, let id = try? reader.readRange() ?? 0..<0 {
             identities.append(
                 Identity(
@@ -180,7 +184,8 @@ package struct QuorumPacketDecoder: Sendable {
         return identities
     }
 
-    /// Drops what was handed out, when that costs no more than what was handed out since the last time.
+    /// Discards consumed bytes, but only if they are at least as many as the bytes that must be moved. This keeps the
+    /// total cost linear.
     private mutating func compact() {
         guard start > 0 else { return }
         if start == buffer.count {
@@ -198,12 +203,12 @@ package struct QuorumPacketDecoder: Sendable {
     }
 }
 
-/// Why received bytes are no packet. The connection they came on is beyond repair.
+/// The reason why received bytes are not a valid packet. The connection cannot recover and must be closed.
 package enum QuorumPacketError: Error, Equatable, Sendable {
     case unknownKind(Int32)
     /// The length of the data is negative or above the decoder's limit.
     case badLength(Int32)
-    /// Too many, or too long.
+    /// The identity list has an invalid count or length, or exceeds the size limit.
     case badIdentities
 }
 

@@ -1,16 +1,18 @@
 import ConclaveCore
 
-/// The data of a learner's REVALIDATE: a client came back to it with its session, or has sent a ping.
+/// The payload of a learner's REVALIDATE packet, which asks the leader whether a session is alive. The learner sends it
+/// when a client reconnects or pings.
 ///
 /// ```
 /// long session | int timeout | byte 1, only for a ping
 /// ```
 ///
-/// The byte is Conclave's. An Apache leader does not read so far and takes a ping for a client that comes back.
+/// The final byte is a Conclave extension. An Apache leader ignores it, and so treats a ping like a reconnect.
 package struct RevalidationRequest: Equatable, Sendable {
     package var session: SessionID
     package var timeoutMilliseconds: Int32
-    /// Asked because of a ping: the session is served here already, or has gone elsewhere since.
+    /// Whether a client's ping caused this request, as opposed to a reconnect. If so, the session is either already on
+    /// this learner or has since moved to another server.
     package var isPing: Bool
 
     package init(session: SessionID, timeoutMilliseconds: Int32, isPing: Bool = false) {
@@ -26,7 +28,7 @@ package struct RevalidationRequest: Equatable, Sendable {
         isPing = reader.remaining > 0 ? try reader.readBool() : false
     }
 
-    /// 12 bytes, 13 for a ping.
+    /// The encoded payload: 12 bytes, or 13 bytes for a ping.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 13)
         writer.writeInt64(session.rawValue)
@@ -56,7 +58,7 @@ package struct RevalidationAnswer: Equatable, Sendable {
         isValid = try reader.readBool()
     }
 
-    /// 9 bytes.
+    /// The encoded payload of 9 bytes.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 9)
         writer.writeInt64(session.rawValue)

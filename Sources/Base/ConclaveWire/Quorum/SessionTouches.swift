@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A session that was heard of, with its timeout.
+/// A session that has recently been active, with its timeout.
 package struct SessionTouch: Equatable, Sendable {
     package var session: SessionID
     package var timeoutMilliseconds: Int32
@@ -11,13 +11,13 @@ package struct SessionTouch: Equatable, Sendable {
     }
 }
 
-/// The data of a learner's PING: which of its clients were heard of since the last one.
+/// The payload of a learner's PING, which lists the sessions that have been active since its previous PING.
 ///
 /// ```
 /// { long session | int timeout } to the end
 /// ```
 package enum SessionTouches {
-    /// What one takes.
+    /// The encoded size of one entry.
     package static let elementBytes = 12
 
     package static func encode(_ touches: [SessionTouch]) -> [UInt8] {
@@ -29,9 +29,7 @@ package enum SessionTouches {
         return writer.bytes
     }
 
-    /// Null counts as none.
-    ///
-    /// - Throws: `.cut` if there is a part of one at the end.
+    /// Decodes the list, treating null data as empty. Throws if the last entry is truncated.
     package static func decode(_ data: [UInt8]?) throws(DecodingError) -> [SessionTouch] {
         var reader = ByteReader(data ?? [])
         var touches: [SessionTouch] = []

@@ -2,20 +2,20 @@ import ConclaveCore
 
 /// A part of a buffer that other values may share, so that passing it on allocates nothing.
 ///
-/// It keeps the whole buffer alive, and the buffer's owner has to copy that before it can change it. Whoever keeps the bytes beyond
-/// the turn takes ``detached``.
+/// The slice keeps the whole buffer alive, and forces a copy if the buffer's owner modifies it. Use ``detached`` to
+/// keep the bytes beyond the current iteration of the event loop.
 package struct SharedBytes: Equatable, Sendable {
     package let buffer: [UInt8]
     package let range: Range<Int>
 
     package init(_ bytes: [UInt8]) { (buffer, range) = (bytes, bytes.indices) }
 
-    /// What a reader has not read yet.
+    /// Creates a slice of the reader's unread bytes.
     package init(restOf reader: ByteReader) { (buffer, range) = (reader.bytes, reader.offset..<reader.end) }
 
     package var count: Int { range.count }
     package var reader: ByteReader { ByteReader(buffer, in: range) }
-    /// Cost: a copy, unless they are the whole buffer.
+    /// The slice as an array. This copies the bytes, unless the slice covers the whole buffer.
     package var bytes: [UInt8] { range == buffer.indices ? buffer : Array(buffer[range]) }
     package var detached: SharedBytes { SharedBytes(bytes) }
 

@@ -1,7 +1,7 @@
 import ConclaveCore
 
-/// The stored form of a change to one node, or of an error, read in place: path and data are ranges of the bytes. Its ACL
-/// travels beside it, so that a record holds no reference and is copied as plain numbers.
+/// The log record for a change to one node, or for an error, decoded without copying. Its path and data are ranges
+/// within the encoded bytes. The ACL is passed separately, so that a record holds no references and is cheap to copy.
 ///
 /// ```
 /// create, create2      path | data | acl | bool ephemeral | int parent's counter
@@ -16,9 +16,10 @@ import ConclaveCore
 package struct ChangeRecord: Sendable {
     package var operation: OperationCode
     package var path = 0..<0
-    /// `nil` for null, and where the operation has none.
+    /// The range of the data, or `nil` if the data is null or the operation has no data.
     package var data: Range<Int>?
-    /// The new version; of a create, ``CreateChange/parentChildCreates``; of an error, its code.
+    /// The record's integer field: ``CreateChange/parentChildCreates`` for a create, the code for an error, and
+    /// otherwise the new version.
     package var number: Int32
     package var isEphemeral = false
     package var timeToLiveMilliseconds: Int64 = 0
@@ -29,7 +30,7 @@ package struct ChangeRecord: Sendable {
         self.number = number
     }
 
-    /// - Parameter isPart: of a multi.
+    /// Decodes a record, and stores its ACL, if any, in `acl`. `isPart` says whether the record is inside a multi.
     @inline(__always)
     init(_ operation: OperationCode, isPart: Bool, acl: inout [ACL]?, from reader: inout ByteReader)
         throws(DecodingError)
@@ -47,13 +48,13 @@ package struct ChangeRecord: Sendable {
         default:
             (data, acl) = (try reader.readRange(), try reader.readACL(.repaired))
             if operation == .create || operation == .create2 { isEphemeral = try reader.readBool() }
-            // Logs from before the counter was recorded end here.
+            // In old logs, a create record ends here without the parent's child counter.
             number = operation == .create && !isPart && reader.isAtEnd ? -1 : try reader.readInt32()
             if operation == .createTTL { timeToLiveMilliseconds = try reader.readInt64() }
         }
     }
 
-    /// Reads the records of a multi, or the one record of another transaction.
+    /// Decodes a transaction's body, and calls `body` for each record of a multi, or once for any other transaction.
     @inline(__always)
     static func forEach(
         in operation: OperationCode, _ reader: inout ByteReader, _ body: (ChangeRecord, [ACL]?) -> Void
@@ -70,7 +71,7 @@ package struct ChangeRecord: Sendable {
         }
     }
 
-    /// - Parameter bytes: what ``data`` is a range of.
+    /// Encodes the record. Its ``data`` range refers to `bytes`.
     func encode(path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]?, into writer: inout ByteWriter) {
         guard operation != .error else { return writer.writeInt32(number) }
         writer.writeBuffer(path)
@@ -87,7 +88,7 @@ package struct ChangeRecord: Sendable {
 }
 
 extension Change {
-    /// Copies a record out of its bytes.
+    /// Creates a change from a record, copying the path and data out of `bytes`.
     @inline(__always)
     init(_ record: ChangeRecord, _ acl: [ACL]?, in bytes: [UInt8]) {
         let (path, data) = (NodePath(utf8: Array(bytes[record.path])), record.data.map { Array(bytes[$0]) })
@@ -113,8 +114,8 @@ extension Change {
             }
     }
 
-    /// Lends a change to one node as a record, with its path and the bytes that its data is a range of. Does nothing for a
-    /// multi or a change of sessions.
+    /// Calls `body` with this change as a record, together with its path, the bytes that its data range refers to, and
+    /// its ACL. Does nothing for a multi, createSession or closeSession.
     package func withRecord(_ body: (ChangeRecord, _ path: Span<UInt8>, _ bytes: Span<UInt8>, [ACL]?) -> Void) {
         @inline(__always)
         func lend(_ path: NodePath, _ data: [UInt8]?, _ number: Int32, _ acl: [ACL]? = nil) {

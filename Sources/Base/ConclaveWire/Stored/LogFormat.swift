@@ -7,16 +7,16 @@ import ConclaveCore
 /// entry: long Adler-32 of the bytes | int length | bytes | 'B'
 /// ```
 ///
-/// A log ends at a checksum and length of zero, or with the file.
+/// A log ends at an entry whose checksum and length are both zero, or at the end of the file.
 package enum LogFormat {
-    /// "ZKLG".
+    /// The magic number, which is "ZKLG" in ASCII.
     package static let magic: Int32 = 0x5A4B_4C47
     package static let version: Int32 = 2
     package static let databaseID: Int64 = 0
     package static let headerBytes = 16
-    /// Checksum and length.
+    /// The size of the checksum and the length that precede each transaction.
     package static let entryHeaderBytes = 12
-    /// What stands after the bytes of an entry: 'B'.
+    /// The marker byte that ends every entry.
     package static let endOfEntry = UInt8(ascii: "B")
 
     package static func writeHeader(into writer: inout ByteWriter) {
@@ -25,7 +25,7 @@ package enum LogFormat {
         writer.writeInt64(databaseID)
     }
 
-    /// Reads the header of a file; another magic or version throws `.invalid`. The database id is not looked at.
+    /// Reads the file header, and throws `.invalid` for a wrong magic number or version. The database id is ignored.
     package static func readHeader(from reader: inout ByteReader) throws(DecodingError) {
         let (magic, version) = (try reader.readInt32(), try reader.readInt32())
         _ = try reader.readInt64()
@@ -33,7 +33,7 @@ package enum LogFormat {
         guard version == Self.version else { throw .invalid("version \(version) of a log") }
     }
 
-    /// Appends one entry, with its checksum. Cost: one pass over its bytes besides writing them.
+    /// Encodes a transaction as one log entry. Computing the checksum costs one extra pass over the bytes.
     package static func writeEntry(_ transaction: Transaction, into writer: inout ByteWriter) {
         writer.writeInt64(0)
         let start = writer.openLength()
@@ -46,7 +46,7 @@ package enum LogFormat {
         writer.writeByte(endOfEntry)
     }
 
-    /// The same for a transaction that is encoded already.
+    /// Appends a log entry for a transaction that is already encoded.
     package static func writeEntry(_ encoded: Span<UInt8>, into writer: inout ByteWriter) {
         writer.writeWords((UInt32(0), Adler32.checksum(encoded).bigEndian, Int32(encoded.count).word), then: encoded)
         writer.writeByte(endOfEntry)

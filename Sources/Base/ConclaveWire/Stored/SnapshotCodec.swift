@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The parts of an uncompressed snapshot.
+/// Encodes and decodes the sections of an uncompressed snapshot file.
 ///
 /// ```
 /// int magic "ZKSN" | int version 2 | long database id -1
@@ -14,19 +14,21 @@ import ConclaveCore
 /// long last processed zxid, third seal                                   releases from 3.9
 /// ```
 ///
-/// Checksums run over the whole file, so whoever writes or reads the file computes them; ``writeSeal(_:into:)`` and
-/// ``readSeal(from:)`` know their form.
+/// A *seal* is a checksum followed by a terminator. Each checksum covers the whole file up to that point, so the caller
+/// computes it. ``writeSeal(_:into:)`` and ``readSeal(from:)`` handle only the encoding.
 package enum SnapshotCodec {
-    /// "ZKSN".
+    /// The magic number, which is "ZKSN" in ASCII.
     package static let magic: Int32 = 0x5A4B_534E
     package static let version: Int32 = 2
     package static let databaseID: Int64 = -1
     package static let headerBytes = 16
-    /// Checksum and terminator.
+    /// The size of a seal, which is an 8-byte checksum and the terminator.
     package static let sealBytes = 13
-    /// The ustring "/": what ends the nodes and every seal, and so the last five bytes of every whole snapshot.
+    /// The encoded string "/", which ends the list of nodes and every seal. Every complete snapshot therefore ends with
+    /// these five bytes.
     package static let terminator: [UInt8] = [0, 0, 0, 1, UInt8(ascii: "/")]
-    /// The ACL key of nodes that are open to everybody; it is not in the table.
+    /// The reserved key for the ACL that grants everything to everyone. That ACL is not stored in the snapshot's ACL
+    /// table.
     package static let openACLKey: Int64 = -1
 
     package static func writeHeader(into writer: inout ByteWriter) {
@@ -35,7 +37,7 @@ package enum SnapshotCodec {
         writer.writeInt64(databaseID)
     }
 
-    /// Reads the header of a file; another magic or version throws `.invalid`. The database id is not looked at.
+    /// Reads the file header, and throws `.invalid` for a wrong magic number or version. The database id is ignored.
     package static func readHeader(from reader: inout ByteReader) throws(DecodingError) {
         let (magic, version) = (try reader.readInt32(), try reader.readInt32())
         _ = try reader.readInt64()
@@ -45,13 +47,13 @@ package enum SnapshotCodec {
 
     package static func writeTerminator(into writer: inout ByteWriter) { writer.writeRaw(terminator) }
 
-    /// 13 bytes: the checksum of everything before it, and the terminator.
+    /// Writes a 13-byte seal: the checksum of all preceding bytes, followed by the terminator.
     package static func writeSeal(_ checksum: UInt32, into writer: inout ByteWriter) {
         writer.writeInt64(Int64(checksum))
         writeTerminator(into: &writer)
     }
 
-    /// The checksum that a seal holds; something else in place of the terminator throws `.invalid`.
+    /// Reads a seal and returns its checksum. Throws `.invalid` if the terminator is wrong.
     package static func readSeal(from reader: inout ByteReader) throws(DecodingError) -> Int64 {
         let checksum = try reader.readInt64()
         let mark = try reader.readPathRange()

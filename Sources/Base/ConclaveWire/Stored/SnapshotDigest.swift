@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The digest of the tree at the end of a snapshot, and where in the history it held.
+/// The tree digest stored at the end of a snapshot, with the zxid at which it was computed.
 ///
 /// ```
 /// long zxid | int version | long digest          (version below 2: ustring with the digest in hexadecimal)

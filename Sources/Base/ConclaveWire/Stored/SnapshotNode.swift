@@ -1,10 +1,10 @@
 import ConclaveCore
 
-/// A node record of a snapshot, read in place.
+/// A node record of a snapshot, decoded without copying its path or data.
 package struct SnapshotNode: Equatable, Sendable {
-    /// Where the path lies within the reader's bytes; empty for the root.
+    /// The range of the path within the reader's bytes. It is empty for the root.
     package let path: Range<Int>
-    /// Where the data lies within the reader's bytes; `nil` for null.
+    /// The range of the data within the reader's bytes, or `nil` for null data.
     package let data: Range<Int>?
     /// The key of the node's access control list in the table, or ``SnapshotCodec/openACLKey``.
     package let aclKey: Int64
@@ -12,7 +12,7 @@ package struct SnapshotNode: Equatable, Sendable {
 }
 
 extension SnapshotCodec {
-    /// What follows path and data: ACL key and stat.
+    /// The size of the fixed fields after the path and data: the ACL key and the metadata.
     private static let nodeTailBytes = 68
 
     /// Appends the record of a node; the root's path must be given as "".
@@ -34,12 +34,12 @@ extension SnapshotCodec {
         return SnapshotNode(path: path, data: data, aclKey: aclKey, stat: try reader.readStoredStat())
     }
 
-    /// How many bytes the node or terminator takes that starts where the reader stands, for those who read a file in
-    /// pieces.
+    /// Returns the encoded size of the node or terminator at the reader's position, for callers that read a file in
+    /// chunks.
     ///
-    /// - Returns: `nil` if the reader ends before that can be told; otherwise the number, which may be more than is
-    ///   there.
-    /// - Throws: for lengths that are negative or above `maximumFieldBytes`.
+    /// - Returns: the size, which may exceed the available bytes, or `nil` if too few bytes are available to determine
+    ///   it.
+    /// - Throws: if a length is invalid or exceeds `maximumFieldBytes`.
     package static func nodeByteCount(
         _ reader: ByteReader, maximumFieldBytes: Int = Limits.entry.value
     ) throws(DecodingError) -> Int? {

@@ -1,22 +1,22 @@
 import ConclaveCore
 
-/// The whole records that were found in a piece of a snapshot stream, in their order.
+/// The complete records decoded from one chunk of a snapshot stream, in order.
 package struct SnapshotBatch: Equatable, Sendable {
-    /// One record. What is large lies in ``SnapshotBatch/bytes`` and is not copied.
+    /// One record of a snapshot. The paths and data of nodes stay in ``SnapshotBatch/bytes`` and are not copied.
     package enum Record: Equatable, Sendable {
         case session(SnapshotSession)
         case acl(SnapshotACL)
-        /// The ranges lie within ``SnapshotBatch/bytes``.
+        /// A node, whose path and data ranges refer to ``SnapshotBatch/bytes``.
         case node(SnapshotNode)
     }
 
-    /// What was received, more or less; ranges of nodes refer to it.
+    /// The buffer that the nodes' ranges refer to. It may extend past the last record.
     package let bytes: [UInt8]
-    /// Sessions, then access control lists, then nodes, the root first.
+    /// The records in stream order: sessions, then access control lists, then nodes starting with the root.
     package let records: [Record]
 }
 
-/// Cuts the snapshot that follows a SNAP packet into records while it arrives.
+/// Incrementally decodes the snapshot that follows a SNAP packet.
 ///
 /// ```
 /// int count | count × { long session, int timeout }
@@ -25,21 +25,23 @@ package struct SnapshotBatch: Equatable, Sendable {
 /// ustring "/" | ustring "BenWasHere"           what follows belongs to the packets behind the snapshot
 /// ```
 ///
-/// The stream says nowhere how long it is, so it must be read to be passed over. Memory: one incomplete record, which
-/// is bounded, plus the bytes of the last ``append(_:)``. Every byte is looked at once and moved twice at the most.
+/// The stream has no length prefix, so even skipping it requires decoding it. The decoder buffers one incomplete
+/// record, whose size is bounded, plus the bytes of the last ``append(_:)``. Each byte is scanned once and moved at
+/// most twice.
 package struct SnapshotStreamDecoder: Sendable {
-    /// The text at the end of the stream, which the reference asks for.
+    /// The string that Apache ZooKeeper requires at the end of the stream.
     package static let signature = Array("BenWasHere".utf8)
-    /// A session: id and time-out.
+    /// The encoded size of a session's id and timeout.
     private static let sessionBytes = 12
-    /// The least that an entry of an access control list takes: permissions and two empty texts.
+    /// The minimum encoded size of an ACL entry: the permissions and two empty strings.
     private static let entryBytes = 12
 
     private enum Part: Equatable {
         case sessionCount
         case sessions(left: Int32)
         case aclCount
-        /// `scanned` bytes of the present list are known to be there, `entries` of it are not; -1 before its count is.
+        /// The decoder is in the ACL table, with `left` lists to go. It has scanned `scanned` bytes of the current
+        /// list, and `entries` entries of that list remain. `entries` is -1 until the list's count has been read.
         case acls(left: Int32, scanned: Int, entries: Int32)
         case root
         case nodes
@@ -51,24 +53,24 @@ package struct SnapshotStreamDecoder: Sendable {
     private var part = Part.sessionCount
     private let maximumFieldBytes: Int
 
-    /// - Parameter maximumFieldBytes: the longest path and data that are accepted, and the longest access control list.
+    /// Creates a decoder that rejects any path, node data or access control list larger than `maximumFieldBytes`.
     package init(maximumFieldBytes: Int = Limits.entry.value) {
         self.maximumFieldBytes = maximumFieldBytes
     }
 
-    /// Whether the signature has been read.
+    /// Whether the whole snapshot has been decoded, including its final signature.
     package var isComplete: Bool { part == .end }
 
-    /// Takes received bytes.
+    /// Appends received bytes to the buffer.
     package mutating func append(_ bytes: Span<UInt8>) {
         // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe buffer.append(contentsOf: $0) }
     }
 
-    /// Takes the whole records among what has been received.
+    /// Consumes all complete records that have been received.
     ///
-    /// - Returns: `nil` if there is none; ``isComplete`` tells whether more can come.
-    /// - Throws: for bytes that are no snapshot. The decoder is of no use afterwards.
+    /// - Returns: the records, or `nil` if there are none. ``isComplete`` tells whether more can follow.
+    /// - Throws: if the bytes are not a valid snapshot. The decoder is unusable afterwards.
     package mutating func next() throws(DecodingError) -> SnapshotBatch? {
         var records: [SnapshotBatch.Record] = []
         var reader = ByteReader(buffer)
@@ -76,7 +78,7 @@ package struct SnapshotStreamDecoder: Sendable {
         var end = 0
         while next != .end, let following = try step(next, &reader, &records) {
             next = following
-            // A list that is known in part stays in the buffer from its start.
+            // Keep a partly scanned ACL in the buffer, because it is decoded from its start once it is complete.
             if case .acls(_, let scanned, _) = next, scanned > 0 { continue }
             end = reader.offset
         }
@@ -91,7 +93,7 @@ package struct SnapshotStreamDecoder: Sendable {
         return batch
     }
 
-    /// Gives back what was received behind the snapshot; to be asked for once it is complete.
+    /// Removes and returns the bytes received after the snapshot. Call this only once ``isComplete`` is true.
     package mutating func takeRest() -> [UInt8] {
         defer { buffer = [] }
         return buffer
@@ -102,7 +104,7 @@ package struct SnapshotStreamDecoder: Sendable {
     }
 }
 
-/// One step of decoding each: from one part to the next, or `nil` while there are too few bytes.
+/// The decoding steps. Each step returns the decoder's next state, or `nil` if it needs more bytes.
 extension SnapshotStreamDecoder {
     private func step(
         _ part: Part, _ reader: inout ByteReader, _ records: inout [SnapshotBatch.Record]
@@ -137,10 +139,10 @@ extension SnapshotStreamDecoder {
         return max(0, count)
     }
 
-    /// Goes on looking how long the next list is, and decodes it once all of it is there.
+    /// Continues scanning for the end of the next ACL, and decodes the ACL once it is complete.
     ///
-    /// The place that the scan has come to is remembered, so that a list that arrives in small pieces is not looked at
-    /// from its start each time.
+    /// The scan position is saved, so that an ACL which arrives in small pieces is not rescanned from its start each
+    /// time.
     private func acl(
         _ left: Int32, _ scanned: Int, _ entries: Int32, _ reader: inout ByteReader,
         _ records: inout [SnapshotBatch.Record]

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A session as a snapshot lists it: 12 bytes.
+/// A 12-byte entry in a snapshot's session table.
 package struct SnapshotSession: Equatable, Sendable {
     package var id: SessionID
     package var timeoutMilliseconds: Int32
@@ -11,9 +11,9 @@ package struct SnapshotSession: Equatable, Sendable {
     }
 }
 
-/// An access control list as a snapshot lists it, with the key that nodes refer to it by.
+/// An entry in a snapshot's ACL table: an access control list, and the key by which nodes refer to it.
 package struct SnapshotACL: Equatable, Sendable {
-    /// From 1 upward; ``SnapshotCodec/openACLKey`` is never listed.
+    /// The entry's key, counting from 1. ``SnapshotCodec/openACLKey`` never appears in the table.
     package var key: Int64
     package var acl: [ACL]
 

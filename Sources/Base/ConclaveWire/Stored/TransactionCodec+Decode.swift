@@ -1,12 +1,12 @@
 import ConclaveCore
 
 extension TransactionCodec {
-    /// Reads a transaction that ends where the reader ends.
+    /// Decodes a transaction that extends to the end of the reader.
     ///
-    /// Missing at the end without being an error: the digest, the record of a closeSession, the parent's counter of a
-    /// create (type 1). Bytes behind the digest are left alone.
+    /// Three trailing parts are optional: the digest, the body of a closeSession, and the parent's child counter in a
+    /// create (type 1). Bytes after the digest are ignored.
     ///
-    /// - Throws: `.invalid` for a type that transactions do not have.
+    /// - Throws: `.invalid` for an unknown transaction type.
     package static func decode(_ reader: inout ByteReader) throws(DecodingError) -> Transaction {
         let (header, type) = try decodeHeader(&reader)
         let change = try decodeChange(type, from: &reader)
@@ -21,7 +21,7 @@ extension TransactionCodec {
         return (header, OperationCode(rawValue: try reader.readInt32()))
     }
 
-    /// The zxid of a transaction that starts where the reader stands, without reading the rest.
+    /// Returns the zxid of the transaction at the reader's position, without decoding the rest.
     package static func peekZxid(_ reader: ByteReader) throws(DecodingError) -> Zxid {
         var reader = reader
         try reader.skip(12)
@@ -46,15 +46,16 @@ extension TransactionCodec {
         }
     }
 
-    /// 12 bytes.
+    /// Decodes a 12-byte digest, which consists of a version and a value.
     static func decodeDigest(from reader: inout ByteReader) throws(DecodingError) -> TreeDigest {
         TreeDigest(version: try reader.readInt32(), value: try reader.readInt64())
     }
 
-    /// The paths of a closeSession; `nil` if the record is absent.
+    /// Decodes the ephemeral paths of a closeSession, or returns `nil` if the list is absent.
     ///
-    /// Servers that were told not to write the record still write the digest. Its 12 bytes begin with the version, 2,
-    /// and a vector of two paths in 12 bytes would hold two empty ones, which nobody writes.
+    /// A server that is configured to omit the list still writes the 12-byte digest, which starts with the version 2.
+    /// This is unambiguous, because a 12-byte list with a count of 2 would hold two empty paths, which no server
+    /// writes.
     private static func decodeClosedPaths(from reader: inout ByteReader) throws(DecodingError) -> [NodePath]? {
         guard !reader.isAtEnd else { return nil }
         if reader.remaining == digestBytes {

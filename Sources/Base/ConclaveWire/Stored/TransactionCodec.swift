@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Transactions as they stand in logs and in the quorum's proposals.
+/// Encodes and decodes transactions in the format that logs and proposals share.
 ///
 /// ```
 /// long session | int cxid | long zxid | long time | int type | record of the type | int digest version | long digest
@@ -9,22 +9,23 @@ import ConclaveCore
 /// The digest is absent where none was recorded; logs of old releases lack other trailing parts, which the decoder
 /// tolerates.
 package enum TransactionCodec {
-    /// Session, cxid, zxid, time and type.
+    /// The size of the header: session, cxid, zxid, time and type.
     package static let headerBytes = 32
-    /// Version and value.
+    /// The size of the digest's version and value.
     package static let digestBytes = 12
 
-    /// Appends a transaction. A multi within a multi is a mistake of the caller and traps: nobody could read it back.
+    /// Appends a transaction. Nesting a multi inside a multi is a programming error and traps, because the result could
+    /// not be decoded.
     package static func encode(_ transaction: Transaction, into writer: inout ByteWriter) {
         encode(transaction.header, type: transaction.change.operation, into: &writer)
         encode(transaction.change, into: &writer)
         if let digest = transaction.digest { encode(digest, into: &writer) }
     }
 
-    /// Enough for most transactions, so that their bytes are not moved as they grow.
+    /// Estimates the encoded size of a transaction, so that its buffer rarely has to be reallocated.
     static func usualBytes(_ change: Change) -> Int {
         switch change {
-        // With a list of access for everybody.
+        // The estimate for a create assumes the open ACL, `world:anyone`.
         case .create(let create): 116 + create.path.utf8.count + (create.data?.count ?? 0)
         case .setData(let path, let data, _): 56 + path.utf8.count + (data?.count ?? 0)
         case .delete(let path), .check(let path, _): 52 + path.utf8.count
@@ -33,7 +34,7 @@ package enum TransactionCodec {
         }
     }
 
-    /// 32 bytes.
+    /// Appends the 32-byte transaction header, followed by `bytes`.
     package static func encode(
         _ header: TransactionHeader, type: OperationCode, then bytes: Span<UInt8> = Span(),
         into writer: inout ByteWriter
@@ -46,7 +47,7 @@ package enum TransactionCodec {
             ), then: bytes)
     }
 
-    /// 12 bytes.
+    /// Appends a 12-byte digest, which consists of a version and a value.
     package static func encode(_ digest: TreeDigest, into writer: inout ByteWriter) {
         writer.writeWords((digest.version.word, digest.value.upperWord, digest.value.lowerWord))
     }

@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// What a decoder does with the texts of an identity that are not UTF-8.
+/// Specifies how a decoder handles invalid UTF-8 in an identity.
 ///
-/// Java writes a character outside the basic plane as two surrogates of three bytes each, which is not UTF-8, so files
-/// and replies of the reference may hold such texts: there they are repaired. In requests they are refused, because two
-/// different identities would look the same after the repair.
+/// Java encodes a character outside the Basic Multilingual Plane as two three-byte surrogates, which is invalid UTF-8.
+/// Files and replies from Apache ZooKeeper can contain such text, so it is repaired there. In requests it is rejected,
+/// because two different identities could become equal after the repair.
 package enum IdentityText: Sendable {
     case strict
     case repaired
 }
 
 extension ByteReader {
-    /// A vector of `{int permissions, ustring scheme, ustring id}`; a null vector counts as empty, null texts throw.
+    /// Reads an ACL, which is a vector of `{int permissions, ustring scheme, ustring id}`. A null vector counts as
+    /// empty.
     package mutating func readACL(_ text: IdentityText = .strict) throws(DecodingError) -> [ACL] {
         if goesOn(with: openListBytes) {
             try skip(openListBytes.count)
@@ -32,11 +33,12 @@ extension ByteReader {
         return bytes.span.extracting(offset..<(offset + wanted.count)).hasSameBytes(as: wanted.span)
     }
 
-    /// `{ustring scheme, ustring id}`.
+    /// Reads an identity, which is encoded as `{ustring scheme, ustring id}`.
     package mutating func readIdentity(_ text: IdentityText) throws(DecodingError) -> Identity {
         switch text {
         case .strict:
-            // Some clients send null for an empty text (kazoo: the id of the scheme auth); validation judges it then.
+            // Some clients send null for an empty string, as kazoo does for the id of the `auth` scheme. Accept that
+            // here, and leave the decision to ACL validation.
             let scheme = try readString() ?? ""
             return Identity(scheme: scheme, id: try readString() ?? "")
         case .repaired:
@@ -46,7 +48,8 @@ extension ByteReader {
     }
 }
 
-/// Most nodes are open to everybody. That list is never made anew, and so is compared by its address.
+/// The encoding of the open ACL, which most nodes use. The decoder recognises these bytes and returns the shared
+/// `.open` array, which needs no allocation and compares quickly by its address.
 private let openListBytes: [UInt8] = {
     var writer = ByteWriter()
     writer.writeEntries(of: .open)

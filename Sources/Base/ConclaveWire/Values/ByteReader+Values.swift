@@ -1,32 +1,32 @@
 import ConclaveCore
 
 extension ByteReader {
-    /// Where a path lies within the reader's bytes; null throws.
+    /// Reads a path and returns its range within the reader's bytes. Throws if the path is null.
     @inlinable @inline(__always)
     package mutating func readPathRange() throws(DecodingError) -> Range<Int> {
         guard let range = try readRange() else { throw .null("path") }
         return range
     }
 
-    /// A path; null throws. Whether it is valid is not looked at.
+    /// Reads a path without validating it. Throws if the path is null.
     package mutating func readPath() throws(DecodingError) -> NodePath {
         let range = try readPathRange()
         return NodePath(utf8: Array(bytes[range]))
     }
 
-    /// A string that must be there.
+    /// Reads a required string. If it is null, this throws an error that names `field`.
     package mutating func readText(_ field: String) throws(DecodingError) -> String {
         guard let text = try readString() else { throw .null(field) }
         return text
     }
 
-    /// A string that must be there; what is not UTF-8 in it becomes U+FFFD.
+    /// Reads a required string, replacing invalid UTF-8 with U+FFFD.
     package mutating func readRepairedText(_ field: String) throws(DecodingError) -> String {
         guard let range = try readRange() else { throw .null(field) }
         return String(decoding: bytes[range], as: UTF8.self)
     }
 
-    /// A vector of paths; a null vector counts as empty, a null path throws.
+    /// Reads a vector of paths. A null vector counts as empty, but a null path throws.
     package mutating func readPaths() throws(DecodingError) -> [NodePath] {
         let count = try readCount(minimumElementBytes: 4)
         var paths: [NodePath] = []
@@ -35,7 +35,7 @@ extension ByteReader {
         return paths
     }
 
-    /// A vector of strings; a null vector counts as empty, a null string throws.
+    /// Reads a vector of strings. A null vector counts as empty, but a null string throws.
     package mutating func readNames() throws(DecodingError) -> [String] {
         let count = try readCount(minimumElementBytes: 4)
         var names: [String] = []
@@ -44,7 +44,7 @@ extension ByteReader {
         return names
     }
 
-    /// A vector of who somebody is; a null vector counts as empty.
+    /// Reads a vector of identities. A null vector counts as empty.
     package mutating func readIdentities() throws(DecodingError) -> [Identity] {
         let count = try readCount(minimumElementBytes: 8)
         var identities: [Identity] = []
@@ -65,7 +65,7 @@ extension ByteWriter {
         for name in names { writeString(name) }
     }
 
-    /// A string; null as -1.
+    /// Appends a length-prefixed string. `nil` is written as the length -1.
     package mutating func writeOptionalString(_ text: String?) {
         guard let text else { return writeInt32(-1) }
         writeString(text)
@@ -76,13 +76,13 @@ extension ByteWriter {
         for identity in identities { writeIdentity(identity) }
     }
 
-    /// The length and bytes of a part of another buffer.
+    /// Appends the bytes of a span with a length prefix.
     @inlinable
     package mutating func writeBuffer(_ value: Span<UInt8>) {
         writeWords(Int32(value.count).word, then: value)
     }
 
-    /// Bytes without a length.
+    /// Appends the bytes of a span without a length prefix.
     @inlinable
     package mutating func writeSpan(_ value: Span<UInt8>) {
         writeWords((), then: value)

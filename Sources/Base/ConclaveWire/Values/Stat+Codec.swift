@@ -1,7 +1,7 @@
 import ConclaveCore
 
-/// Halves of a long in the byte order of the wire: records of fixed size are put together from them and appended at
-/// once, which costs one look at the buffer's room instead of one for each field.
+/// The big-endian 32-bit halves of a 64-bit integer. Fixed-size records are assembled from such words and appended in
+/// one write, which needs one capacity check instead of one per field.
 extension Int64 {
     @inlinable var upperWord: UInt32 { UInt32(truncatingIfNeeded: self >> 32).bigEndian }
     @inlinable var lowerWord: UInt32 { UInt32(truncatingIfNeeded: self).bigEndian }
@@ -12,7 +12,7 @@ extension Int32 {
 }
 
 extension ByteWriter {
-    /// 68 bytes.
+    /// Appends node metadata in the 68-byte format of the client protocol.
     @inlinable
     package mutating func writeStat(_ stat: Stat) {
         writeWords(
@@ -27,7 +27,7 @@ extension ByteWriter {
             ))
     }
 
-    /// 60 bytes, as snapshots keep them.
+    /// Appends node metadata in the 60-byte format of snapshots.
     @inlinable
     package mutating func writeStoredStat(_ stat: StoredStat) {
         writeWords(
@@ -43,7 +43,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// 68 bytes.
+    /// Reads node metadata in the 68-byte format of the client protocol.
     package mutating func readStat() throws(DecodingError) -> Stat {
         guard remaining >= 68 else { throw .cut }
         return Stat(
@@ -55,7 +55,7 @@ extension ByteReader {
             pzxid: Zxid(rawValue: try readInt64()))
     }
 
-    /// 60 bytes.
+    /// Reads node metadata in the 60-byte format of snapshots.
     package mutating func readStoredStat() throws(DecodingError) -> StoredStat {
         guard remaining >= 60 else { throw .cut }
         return StoredStat(

@@ -79,7 +79,7 @@ public final class EnsembleClient: SessionSource {
             do throws(ZooKeeperError) {
                 session = try ZooKeeperClient(
                     connectingTo: servers, options: state.options, on: runtime(),
-                    isInOutage: state.session?.driver.hasJustGivenUp ?? false, sharedFile: sessionFile)
+                    isInOutage: state.session?.driver.endedInRecentOutage ?? false, sharedFile: sessionFile)
             } catch {
                 preconditionFailure("connect string and options were good before: \(error)")
             }

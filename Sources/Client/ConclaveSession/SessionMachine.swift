@@ -80,7 +80,7 @@ package struct SessionMachine: Sendable {
     private var login: PendingLogin?
     private var keepAlive: KeepAlive
     private var probe = ReadOnlyProbe()
-    private var hangs = HangDetector()
+    private var hangDetector = HangDetector()
 
     package init(_ options: SessionOptions, servers: ConnectString, seed: UInt64) {
         self.options = options
@@ -90,7 +90,7 @@ package struct SessionMachine: Sendable {
         hasSeenQuorum = options.resumed != nil
         keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds, pingsOften: options.pingsOften)
         hold = HoldWindow(marginMilliseconds: options.holdMarginMilliseconds)
-        journal = SessionJournal(isKept: options.tellsEvents, session: options.resumed?.session ?? .none)
+        journal = SessionJournal(isEnabled: options.tellsEvents, session: options.resumed?.session ?? .none)
         requests = RequestPipeline(options)
         watches = SessionWatches(maximumFrameBytes: options.maximumFrameBytes)
         authentication = Authentication(options.credentials)
@@ -231,7 +231,7 @@ package struct SessionMachine: Sendable {
                 .badArguments, wasSent: false, reason: "SASL credentials must be given in the client options")
         }
         guard credential.frameBytes <= options.maximumFrameBytes else {
-            let reason = TooLong.forClient(credential.frameBytes, limit: options.maximumFrameBytes)
+            let reason = SizeLimitMessage.forClient(credential.frameBytes, limit: options.maximumFrameBytes)
             throw RequestFailure(tooLong: reason)
         }
         let id = requests.takeRequestID()
@@ -262,7 +262,7 @@ package struct SessionMachine: Sendable {
             // The deadline keeps an unresponsive server from blocking the close.
             phase = .closing(deadline: now.advanced(byMilliseconds: min(keepAlive.readTimeoutMilliseconds, 3_000)))
             hold.end()
-            hangs.stop()
+            hangDetector.stop()
             requests.send(.closeSession, for: .close, now: now)
         case .closing, .over: break
         }
@@ -328,7 +328,7 @@ package struct SessionMachine: Sendable {
         guard case .established = phase, isReadOnly else { return }
         guard hasQuorum else { return probe.failed(now: now) }
         servers.prefer(host)
-        breakConnection("moved to a server with a quorum", now: now)
+        dropConnection("moved to a server with a quorum", now: now)
     }
 
     /// Handles the result of a ``SessionAction/kerberos(link:host:token:)`` action.
@@ -341,15 +341,15 @@ package struct SessionMachine: Sendable {
             sendToken(token)
         case .failed(let reason) where !wasEstablished: failLogin(reason)
         // Retry instead of ending the session, which should survive a temporary failure to obtain a ticket.
-        case .failed(let reason), .outage(let reason): breakHandshake(reason, now: now)
-        case .busy, .accepted: breakHandshake("Kerberos does not answer", now: now)
+        case .failed(let reason), .outage(let reason): abortHandshake(reason, now: now)
+        case .busy, .accepted: abortHandshake("Kerberos does not answer", now: now)
         }
     }
 
     /// Handles bytes received on the connection numbered `link`.
     package mutating func received(_ link: UInt32, _ bytes: Span<UInt8>, now: Instant) {
         guard link == self.link, isListening else { return }
-        hangs.heard(now: now)
+        hangDetector.heard(now: now)
         decoder.append(bytes)
         // A heartbeat reply shows that the server is running, not that it makes progress. It does not reset the read
         // timeout, so the client still leaves a server that answers only heartbeats.
@@ -361,7 +361,7 @@ package struct SessionMachine: Sendable {
 
     /// Handles a server's response to a ``SessionAction/check(id:_:)`` action.
     package mutating func checked(_ id: UInt32, now: Instant) {
-        hangs.checked(id, sentBytes: requests.sent.sum(of: \.bytes), now: now)
+        hangDetector.checked(id, sentBytes: requests.sent.sum(of: \.bytes), now: now)
     }
 
     // MARK: Time
@@ -369,7 +369,7 @@ package struct SessionMachine: Sendable {
     /// The time at which the driver must next call ``tick(now:)``, or `.distantFuture` if no timer is running.
     package var nextDeadline: Instant {
         let lapse = hold.validUntil > lapseReported ? hold.validUntil : .distantFuture
-        return min(min(phaseDeadline, searchDeadline, hangs.deadline), requests.queueDeadline, lapse)
+        return min(min(phaseDeadline, searchDeadline, hangDetector.deadline), requests.queueDeadline, lapse)
     }
 
     /// Handles all timers that are due. Calling this before ``nextDeadline`` is harmless.
@@ -383,11 +383,11 @@ package struct SessionMachine: Sendable {
                 attemptFailed(now: now)
             }
         case .connecting(let deadline), .handshaking(_, let deadline):
-            if now >= deadline { breakHandshake("\(servers.current) did not answer in time", now: now) }
+            if now >= deadline { abortHandshake("\(servers.current) did not answer in time", now: now) }
         case .closing(let deadline): if now >= deadline { return end(.closedByClient) }
         case .established: tickEstablished(now: now)
         }
-        tickHangs(now: now)
+        tickHangDetector(now: now)
         tickSearch(now: now)
         requests.expireQueued(now: now, into: &actions)
         if hold.validUntil > lapseReported, now >= hold.validUntil {
@@ -401,7 +401,7 @@ package struct SessionMachine: Sendable {
 
     private var isEstablished: Bool { if case .established = phase { true } else { false } }
     private var isReadOnly: Bool { if case .readOnly = status { true } else { false } }
-    private var isShakingHands: Bool { if case .handshaking = phase { true } else { false } }
+    private var isHandshaking: Bool { if case .handshaking = phase { true } else { false } }
     private var isListening: Bool {
         switch phase {
         case .handshaking, .established, .closing: true
@@ -440,7 +440,7 @@ package struct SessionMachine: Sendable {
     /// disconnected client has nothing to remove.
     private mutating func removeAtServer(_ unwanted: (path: NodePath, removal: WatchRemoval), now: Instant) {
         guard case .established = phase else { return }
-        requests.send(.removeWatches(path: unwanted.path, type: unwanted.removal.rawValue), for: .nobody, now: now)
+        requests.send(.removeWatches(path: unwanted.path, type: unwanted.removal.rawValue), for: .discard, now: now)
     }
 
     // MARK: Connection attempts
@@ -461,17 +461,17 @@ package struct SessionMachine: Sendable {
         link &+= 1
         phase = .connecting(deadline: attemptDeadline(now: now))
         actions.append(.connect(link: link, address: address))
-        hangs.dialled(others: servers.alternativeCount, now: now)
+        hangDetector.dialled(others: servers.alternativeCount, now: now)
     }
 
     private mutating func attemptFailed(now: Instant) {
-        hangs.stop()
+        hangDetector.stop()
         servers.attemptFailed()
-        requests.silentLimit.serversWereAway()
-        waitOrBegin(now: now)
+        requests.inferredLimit.connectionAttemptFailed()
+        scheduleAttempt(now: now)
     }
 
-    private mutating func waitOrBegin(now: Instant) {
+    private mutating func scheduleAttempt(now: Instant) {
         let delay = servers.nextDelayMilliseconds()
         if delay > 0 { phase = .waiting(until: now.advanced(byMilliseconds: delay)) } else { beginAttempt(now: now) }
     }
@@ -494,7 +494,7 @@ package struct SessionMachine: Sendable {
             return end(SessionEnd(.expired, reason: reason))
         }
         guard response.readOnly != true || options.allowsReadOnly else {
-            return breakHandshake("the server is read-only", now: now)
+            return abortHandshake("the server is read-only", now: now)
         }
         if options.login == nil, !options.usesKerberos {
             establish(response, sentAt: sentAt, now: now)
@@ -511,27 +511,27 @@ package struct SessionMachine: Sendable {
         keepAlive.timeoutMilliseconds =
             isTimeoutSettled ? min(timeoutMilliseconds, response.timeoutMilliseconds) : response.timeoutMilliseconds
         hold.connected(timeoutMilliseconds: timeoutMilliseconds)
-        hangs.established(askedAt: sentAt, now: now)
+        hangDetector.established(askedAt: sentAt, now: now)
         servers.established()
         phase = .established(since: now)
         decoder.maximumBytes = options.maximumAnswerBytes
         if readOnly {
-            become(.readOnly)
+            setStatus(.readOnly)
             probe.start(now: now)
         } else {
             hold.proved(sentAt: sentAt)
-            become(wasEstablished && hasSeenQuorum ? .reconnected : .connected)
+            setStatus(wasEstablished && hasSeenQuorum ? .reconnected : .connected)
             hasSeenQuorum = true
         }
         wasEstablished = true
         journal.established(status, at: servers.current)
         keepAlive.established(wantsConfirmation: !readOnly && hold.asksForConfirmation, now: now)
-        greet(now: now)
+        restoreSessionState(now: now)
     }
 
     /// Sends the credentials, then the watches, then the queued requests on a new connection. This order ensures that
     /// no request runs with fewer permissions and that no watch misses an event.
-    private mutating func greet(now: Instant) {
+    private mutating func restoreSessionState(now: Instant) {
         for credential in authentication.sendAll() { writeAuthentication(credential) }
         for chunk in watches.rearm(since: lastZxidAnswered) { arm(chunk) }
         while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest, now: now) }
@@ -544,7 +544,7 @@ package struct SessionMachine: Sendable {
         requests.write(xid: ReservedXid.auth, .auth(scheme: credential.scheme, credential: credential.secret))
     }
 
-    private mutating func breakHandshake(_ reason: String, now: Instant) {
+    private mutating func abortHandshake(_ reason: String, now: Instant) {
         journal.attemptFailed(at: servers.current, reason)
         actions.append(.disconnect(link: link))
         tryNextAddress(now: now)
@@ -553,7 +553,7 @@ package struct SessionMachine: Sendable {
     // MARK: Connection loss and the end of the session
 
     /// Closes the established connection from the client's side, and reconnects unless the session is closing.
-    private mutating func breakConnection(_ reason: String, now: Instant) {
+    private mutating func dropConnection(_ reason: String, now: Instant) {
         actions.append(.disconnect(link: link))
         if case .closing = phase { end(.closedByClient, disconnecting: false) } else { lost(reason, now: now) }
     }
@@ -569,13 +569,13 @@ package struct SessionMachine: Sendable {
         servers.lost(afterMilliseconds: now.milliseconds(since: since), mayReturn: byServer && hold.isConfirming)
         keepAlive.beginSearch(now: now)
         clearConnection()
-        become(.suspended)
+        setStatus(.suspended)
         journal.connectionLost(reason)
         // The server reads setWatches first. While that is unanswered, an oversized later request cannot be the cause.
         requests.connectionLost(reason, suspectsLength: byServer && !watches.isRearming, now: now, into: &actions)
         watches.connectionLost(byServer: byServer)
         for watcher in watches.removeOptional() { actions.append(.endWatch(watcher, .connectionLoss)) }
-        if servers.hasAddressesLeft { tryNextAddress(now: now) } else { waitOrBegin(now: now) }
+        if servers.hasAddressesLeft { tryNextAddress(now: now) } else { scheduleAttempt(now: now) }
     }
 
     private mutating func clearConnection() {
@@ -583,7 +583,7 @@ package struct SessionMachine: Sendable {
         link &+= 1
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
         probe.stop()
-        hangs.stop()
+        hangDetector.stop()
         authentication.connectionLost()
     }
 
@@ -598,14 +598,14 @@ package struct SessionMachine: Sendable {
         phase = .over(end)
         clearConnection()
         hold.end()
-        become(.over(end))
+        setStatus(.over(end))
         journal.ended(end)
         requests.failAll(end, into: &actions)
         actions += authentication.takeWaiters().map { .complete($0, .failed(end.failure(wasSent: false))) }
         for watcher in watches.removeAll() { actions.append(.endWatch(watcher, end.code)) }
     }
 
-    private mutating func become(_ new: SessionStatus) {
+    private mutating func setStatus(_ new: SessionStatus) {
         status = new
         actions.append(.changed(new))
     }
@@ -633,14 +633,14 @@ package struct SessionMachine: Sendable {
         guard let token = try reader.readBuffer() else {
             return failLogin("the server offers no SASL, or has refused the login")
         }
-        guard let own = options.login else { return askKerberos(token) }
+        guard let credentials = options.login else { return askKerberos(token) }
         if let confirmation = pending.confirmation {
             guard token == confirmation else { return failLogin("the server does not know the password") }
             return establish(pending.response, sentAt: sentAt, now: now)
         }
         do {
             let conversation = DigestMD5(.clients, secret: options.loginSecret, serial: UInt64(link))
-            let answer = try conversation.respond(to: token, as: own)
+            let answer = try conversation.respond(to: token, as: credentials)
             login?.confirmation = answer.confirmation
             sendToken(answer.response)
         } catch {
@@ -649,7 +649,7 @@ package struct SessionMachine: Sendable {
     }
 
     /// Ends the session because the server rejects unauthenticated clients.
-    private mutating func identityDemanded() {
+    private mutating func authenticationRequired() {
         let reason =
             "the server takes no session without authentication: it wants a certificate (options.tls, --tls-cert), "
             + "or SASL or a digest (options.credentials, --auth)"
@@ -689,12 +689,12 @@ package struct SessionMachine: Sendable {
             handle(frame, now: now)
             return true
         } catch {
-            if case .tooLong(let length) = error, !isShakingHands { return passOver(Int(length), now: now) }
+            if case .tooLong(let length) = error, !isHandshaking { return skipOversizedReply(Int(length), now: now) }
             // A TLS alert starts with its record type (0x15) and major version (3), which were read here as a length.
             if case .tooLong(let length) = error, length >> 16 == 0x1503 {
-                broken("the server speaks TLS on this port (options.tls, --tls-ca)", now: now)
+                protocolViolated("the server speaks TLS on this port (options.tls, --tls-ca)", now: now)
             } else {
-                broken("the server sent an invalid frame length: \(error)", now: now)
+                protocolViolated("the server sent an invalid frame length: \(error)", now: now)
             }
             return false
         }
@@ -704,11 +704,11 @@ package struct SessionMachine: Sendable {
     /// connection stays usable.
     ///
     /// - Returns: `false` if the header is incomplete or invalid.
-    private mutating func passOver(_ length: Int, now: Instant) -> Bool {
+    private mutating func skipOversizedReply(_ length: Int, now: Instant) -> Bool {
         guard let head = decoder.skipFrame(keeping: Self.replyHeaderBytes) else { return false }
         var reader = ByteReader(decoder.buffer, in: head)
         guard let header = try? ReplyHeader(from: &reader), header.xid > 0 else {
-            broken("the server sent a message of \(length) bytes that matches no request", now: now)
+            protocolViolated("the server sent a message of \(length) bytes that matches no request", now: now)
             return false
         }
         answered(header, &reader, tooLong: length, now: now)
@@ -725,7 +725,7 @@ package struct SessionMachine: Sendable {
                 return handshakeAnswered(try ConnectResponse(from: &reader), sentAt: sentAt, now: now)
             }
             let header = try ReplyHeader(from: &reader)
-            if header.xid < 0, header.error == .saslRequired { return identityDemanded() }
+            if header.xid < 0, header.error == .saslRequired { return authenticationRequired() }
             switch header.xid {
             case ReservedXid.notification: notified(try WatcherEvent(from: &reader), header)
             case ReservedXid.ping: pingAnswered(header, now: now)
@@ -733,17 +733,17 @@ package struct SessionMachine: Sendable {
             case ReservedXid.setWatches: setWatchesAnswered(header, reader, now: now)
             case ReservedXid.confirmation: confirmationAnswered(header, reader, now: now)
             case ReservedXid.heartbeat:
-                if !hangs.heartbeatAnswered(now: now) { breakConnection("unexpected heartbeat reply", now: now) }
+                if !hangDetector.heartbeatAnswered(now: now) { dropConnection("unexpected heartbeat reply", now: now) }
             default: answered(header, &reader, tooLong: nil, now: now)
             }
         } catch {
-            broken("the server sent a message that cannot be read: \(error)", now: now)
+            protocolViolated("the server sent a message that cannot be read: \(error)", now: now)
         }
     }
 
     /// Drops the connection after a protocol violation, because no further data on it can be trusted.
-    private mutating func broken(_ reason: String, now: Instant) {
-        if isShakingHands { breakHandshake(reason, now: now) } else { breakConnection(reason, now: now) }
+    private mutating func protocolViolated(_ reason: String, now: Instant) {
+        if isHandshaking { abortHandshake(reason, now: now) } else { dropConnection(reason, now: now) }
     }
 
     // MARK: Replies to ordinary requests
@@ -754,11 +754,11 @@ package struct SessionMachine: Sendable {
     private mutating func answered(_ header: ReplyHeader, _ reader: inout ByteReader, tooLong: Int?, now: Instant) {
         guard let request = requests.match(xid: header.xid) else {
             let expected = requests.sent.first.map { String($0.xid) } ?? "none"
-            return breakConnection("reply out of order: found xid \(header.xid), expected \(expected)", now: now)
+            return dropConnection("reply out of order: found xid \(header.xid), expected \(expected)", now: now)
         }
-        saw(header.zxid)
+        recordReplyZxid(header.zxid)
         hasBeenAnswered = true
-        hangs.answered(sentAt: request.sentAt, now: now)
+        hangDetector.answered(sentAt: request.sentAt, now: now)
         if request.operation.reachesLeader, !isReadOnly, LeaderProof.isGiven(by: header, reader, to: request.operation)
         {
             hold.answered(sentAt: request.sentAt, now: now)
@@ -767,16 +767,16 @@ package struct SessionMachine: Sendable {
         if header.error == .badArguments, let refusal = SizeRefusal(header, reader) {
             return refused(request, refusal, now: now)
         }
-        requests.silentLimit.answered(request.bytes)
+        requests.inferredLimit.answered(request.bytes)
         if let interest = request.interest {
-            settle(interest, header.error, isWanted: request.purpose == .caller && tooLong == nil, now: now)
+            registerWatch(interest, header.error, isWanted: request.purpose == .caller && tooLong == nil, now: now)
         }
         switch request.purpose {
-        case .nobody: break
+        case .discard: break
         case .nextRead: if header.error != .ok { requests.refuseNextRead(header.error, into: &actions) }
         case .caller:
             if let tooLong, header.error == .ok {
-                let reason = TooLong.answer(tooLong, limit: options.maximumAnswerBytes)
+                let reason = SizeLimitMessage.answer(tooLong, limit: options.maximumAnswerBytes)
                 requests.fail(request, RequestFailure(tooLong: reason), into: &actions)
             } else {
                 actions.append(request.completion(header, &reader))
@@ -789,25 +789,26 @@ package struct SessionMachine: Sendable {
         case .close: return end(.closedByClient)
         }
         if header.error == .sessionExpired { end(.expiredAtServer) }
-        if header.error == .saslRequired { identityDemanded() }
+        if header.error == .saslRequired { authenticationRequired() }
     }
 
     /// Fails a request that the server rejected as too large. The connection stays open.
     private mutating func refused(_ request: SentRequest, _ refusal: SizeRefusal, now: Instant) {
-        if let interest = request.interest { settle(interest, .badArguments, isWanted: false, now: now) }
-        let failure = RequestFailure(tooLong: TooLong.forServer(refusal, sentBytes: request.bytes))
+        if let interest = request.interest { registerWatch(interest, .badArguments, isWanted: false, now: now) }
+        let failure = RequestFailure(tooLong: SizeLimitMessage.forServer(refusal, sentBytes: request.bytes))
         requests.fail(request, failure, into: &actions)
     }
 
-    private mutating func settle(_ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool, now: Instant)
-    {
+    private mutating func registerWatch(
+        _ interest: WatchInterest, _ error: ZooKeeperError.Code, isWanted: Bool, now: Instant
+    ) {
         watches.answered(interest, error, isWanted: isWanted)
         if let unwanted = watches.takeUnwanted(at: interest.path) { removeAtServer(unwanted, now: now) }
     }
 
     /// Records the zxid of a reply. Unlike a watch event, a reply implies that the client has been told of all watched
     /// changes up to that zxid.
-    private mutating func saw(_ zxid: Zxid) {
+    private mutating func recordReplyZxid(_ zxid: Zxid) {
         guard zxid > lastZxidAnswered else { return }
         lastZxidAnswered = zxid
         if zxid > lastZxidSeen { lastZxidSeen = zxid }
@@ -828,7 +829,7 @@ package struct SessionMachine: Sendable {
     }
 
     private mutating func pingAnswered(_ header: ReplyHeader, now: Instant) {
-        guard let sentAt = keepAlive.pingAnswered() else { return breakConnection("unexpected ping reply", now: now) }
+        guard let sentAt = keepAlive.pingAnswered() else { return dropConnection("unexpected ping reply", now: now) }
         hasBeenAnswered = true
         // Only a successful reply extends the hold window. A reply may instead report that the session has expired.
         if header.error == .sessionExpired { end(.expiredAtServer) }
@@ -839,17 +840,17 @@ package struct SessionMachine: Sendable {
     /// server does not confirm pings.
     private mutating func confirmationAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
         guard keepAlive.confirmationAnswered() else {
-            return breakConnection("unexpected reply: no such request is pending", now: now)
+            return dropConnection("unexpected reply: no such request is pending", now: now)
         }
         if PingConfirmation.isGiven(header, body) { hold.confirmed() }
     }
 
     private mutating func authenticationAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
         guard let answer = authentication.answered() else {
-            return breakConnection("unexpected auth reply", now: now)
+            return dropConnection("unexpected auth reply", now: now)
         }
         guard header.error == .ok else {
-            let refusal = SizeRefusal(header, body).map { TooLong.forServer($0, sentBytes: $0.bytes) }
+            let refusal = SizeRefusal(header, body).map { SizeLimitMessage.forServer($0, sentBytes: $0.bytes) }
             let reason = refusal ?? "the server refused the credentials (\(header.error))"
             if let waiter = answer.waiter {
                 let outcome = refusal.map { RequestOutcome.failed(RequestFailure(tooLong: $0, .authenticationFailed)) }
@@ -862,12 +863,12 @@ package struct SessionMachine: Sendable {
 
     private mutating func setWatchesAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
         guard let chunk = watches.rearmAnswered() else {
-            return breakConnection("unexpected setWatches reply", now: now)
+            return dropConnection("unexpected setWatches reply", now: now)
         }
-        saw(header.zxid)
+        recordReplyZxid(header.zxid)
         if header.error == .ok { return }
         guard let refusal = SizeRefusal(header, body), refusal.limit < chunk.frameBytes else {
-            return breakConnection("the server did not restore the watches (\(header.error))", now: now)
+            return dropConnection("the server did not restore the watches (\(header.error))", now: now)
         }
         // Resend the watches in smaller requests with the original zxid, so that the server reports all changes since
         // then.
@@ -904,9 +905,9 @@ package struct SessionMachine: Sendable {
 
     private mutating func tickEstablished(now: Instant) {
         if now >= keepAlive.readDeadline {
-            return breakConnection("nothing was heard for \(keepAlive.readTimeoutMilliseconds) ms", now: now)
+            return dropConnection("nothing was heard for \(keepAlive.readTimeoutMilliseconds) ms", now: now)
         }
-        if now >= requests.answerDeadline { return breakConnection("a request was not answered in time", now: now) }
+        if now >= requests.answerDeadline { return dropConnection("a request was not answered in time", now: now) }
         if now >= keepAlive.pingDeadline {
             requests.write(xid: ReservedXid.ping, .ping)
             keepAlive.sentPing(now: now)
@@ -931,14 +932,14 @@ package struct SessionMachine: Sendable {
         }
     }
 
-    private mutating func tickHangs(now: Instant) {
-        guard now >= hangs.deadline else { return }
+    private mutating func tickHangDetector(now: Instant) {
+        guard now >= hangDetector.deadline else { return }
         // Send no heartbeat before the first reply, because some servers close the session of a client that sends a
         // request before authenticating. The interval grows with the session timeout, because large fleets use long
         // timeouts.
         let idle = isEstablished && hasBeenAnswered ? Int64(timeoutMilliseconds) / 25 : nil
         let awaitsAnswer = !isEstablished || sentCount > 0 || keepAlive.awaitsPing || watches.isRearming
-        switch hangs.tick(awaitsAnswer: awaitsAnswer, idleMilliseconds: idle, now: now) {
+        switch hangDetector.tick(awaitsAnswer: awaitsAnswer, idleMilliseconds: idle, now: now) {
         case nil: break
         case .heartbeat: requests.write(xid: ReservedXid.heartbeat, PingConfirmation.question)
         case .check(let id, 0): actions.append(.check(id: id, nil))
@@ -948,7 +949,7 @@ package struct SessionMachine: Sendable {
             let reason =
                 "\(servers.current) does not answer, while \(other?.description ?? "another of its addresses") does"
             servers.leave(for: other, isEstablished: isEstablished, now: now)
-            if isEstablished { breakConnection(reason, now: now) } else { breakHandshake(reason, now: now) }
+            if isEstablished { dropConnection(reason, now: now) } else { abortHandshake(reason, now: now) }
         }
     }
 }

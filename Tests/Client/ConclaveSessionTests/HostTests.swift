@@ -73,22 +73,22 @@ import Testing
     }
 
     @Test("Pauses grow to a second, are never longer, and come once a round")
-    func backOff() {
+    func backoff() {
         var random = SeededRandom(seed: 7)
-        var backOff = BackOff()
-        #expect(backOff.delay(hosts: 3, using: &random) == 0)
+        var backoff = Backoff()
+        #expect(backoff.delay(hosts: 3, using: &random) == 0)
         var pauses: [Int64] = []
         for _ in 0..<30 {
-            backOff.failed()
-            pauses.append(backOff.delay(hosts: 3, using: &random))
+            backoff.failed()
+            pauses.append(backoff.delay(hosts: 3, using: &random))
         }
         for (index, pause) in pauses.enumerated() where (index + 1) % 3 != 0 { #expect(pause == 0) }
         let ofRounds = stride(from: 2, to: 30, by: 3).map { pauses[$0] }
         #expect((25...50).contains(ofRounds[0]))
         #expect(ofRounds.allSatisfy { $0 <= 1_000 && $0 > 0 })
         #expect(ofRounds.last.map { $0 >= 500 } == true)
-        backOff.lost(after: 1_000)
-        #expect(backOff.failures == 0)
+        backoff.lost(after: 1_000)
+        #expect(backoff.failures == 0)
     }
 
     @Test("The ring finds its elements by number through growth, gaps and removal")

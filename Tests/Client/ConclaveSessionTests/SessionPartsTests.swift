@@ -65,10 +65,10 @@ struct ServerSelectorTests {
 
 struct SessionJournalTests {
     @Test("A lapse and its end are told once each, and only if somebody listens", arguments: [true, false])
-    func lapse(isKept: Bool) {
-        var journal = SessionJournal(isKept: isKept, session: .none)
+    func lapse(isEnabled: Bool) {
+        var journal = SessionJournal(isEnabled: isEnabled, session: .none)
         journal.holdLapsed()
         let kinds = [false, true, true].map { journal.take(holds: $0).map(\.kind) }
-        #expect(kinds == (isKept ? [[.holdLapsed], [.holdRestored], []] : [[], [], []]))
+        #expect(kinds == (isEnabled ? [[.holdLapsed], [.holdRestored], []] : [[], [], []]))
     }
 }

@@ -27,7 +27,7 @@ package struct CRC32: Equatable, Sendable {
             func one(_ lane: Int) -> UInt32 {
                 // SAFETY: The conditions of the loops below guarantee that every requested byte is within bounds.
                 let byte = unsafe bytes[unchecked: index &+ offset &+ lane]
-                return Self.share(
+                return Self.contribution(
                     byte ^ UInt8(truncatingIfNeeded: crc &>> (8 &* lane)), before: following &+ 3 &- lane, tables)
             }
             return one(0) ^ one(1) ^ one(2) ^ one(3)
@@ -44,7 +44,7 @@ package struct CRC32: Equatable, Sendable {
             index &+= 4
         }
         while index < bytes.count {
-            crc = crc >> 8 ^ Self.share(UInt8(truncatingIfNeeded: crc) ^ bytes[index], before: 0, tables)
+            crc = crc >> 8 ^ Self.contribution(UInt8(truncatingIfNeeded: crc) ^ bytes[index], before: 0, tables)
             index &+= 1
         }
         state = crc
@@ -59,11 +59,11 @@ package struct CRC32: Equatable, Sendable {
         func int(_ value: UInt32, before following: Int) -> UInt32 {
             guard value != 0 else { return 0 }
             let low =
-                Self.share(UInt8(truncatingIfNeeded: value), before: following, tables)
-                ^ Self.share(UInt8(truncatingIfNeeded: value >> 8), before: following + 1, tables)
+                Self.contribution(UInt8(truncatingIfNeeded: value), before: following, tables)
+                ^ Self.contribution(UInt8(truncatingIfNeeded: value >> 8), before: following + 1, tables)
             guard value >> 16 != 0 else { return low }
-            return low ^ Self.share(UInt8(truncatingIfNeeded: value >> 16), before: following + 2, tables)
-                ^ Self.share(UInt8(truncatingIfNeeded: value >> 24), before: following + 3, tables)
+            return low ^ Self.contribution(UInt8(truncatingIfNeeded: value >> 16), before: following + 2, tables)
+                ^ Self.contribution(UInt8(truncatingIfNeeded: value >> 24), before: following + 3, tables)
         }
         @inline(__always)
         func long(_ value: Int64, after crc: UInt32 = 0, before following: Int) -> UInt32 {
@@ -80,7 +80,7 @@ package struct CRC32: Equatable, Sendable {
 
     /// Returns the checksum contribution of a byte that is followed by `following` more bytes.
     @inline(__always)
-    private static func share(_ byte: UInt8, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
+    private static func contribution(_ byte: UInt8, before following: Int, _ tables: Span<UInt32>) -> UInt32 {
         // SAFETY: There are 32 tables of 256 entries, and no caller passes a `following` above 31.
         unsafe tables[unchecked: following &* 256 &+ Int(byte)]
     }

@@ -48,9 +48,9 @@ package struct RingBuffer<Element>: Sequence {
 
     /// Removes and returns the first element if it satisfies the predicate.
     @inlinable
-    package mutating func popFirst(where isMeant: (borrowing Element) -> Bool) -> Element? {
+    package mutating func popFirst(where predicate: (borrowing Element) -> Bool) -> Element? {
         // The unwrap cannot fail, because the slot at `head` is filled whenever `count` is positive.
-        guard count > 0, isMeant(slots[head]!) else { return nil }
+        guard count > 0, predicate(slots[head]!) else { return nil }
         return popFirst()
     }
 

@@ -12,7 +12,7 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
     /// Reads `YYMMDDHHMMSSZ` or `YYYYMMDDHHMMSSZ`. Source: RFC 5280, 4.1.2.5.
     init(_ value: DER) throws(SecurityError) {
         let digits = value.content.dropLast().map { Int64($0) - 0x30 }
-        guard digits.count == (value.tag == DER.Tag.shortTime ? 12 : 14), digits.allSatisfy({ 0...9 ~= $0 }) else {
+        guard digits.count == (value.tag == DER.Tag.utcTime ? 12 : 14), digits.allSatisfy({ 0...9 ~= $0 }) else {
             throw DER.malformed
         }
         var pairs: [Int64] = stride(from: 0, to: digits.count, by: 2).map { digits[$0] * 10 + digits[$0 + 1] }
@@ -37,7 +37,8 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
 
     var der: [UInt8] {
         let text = Array((fields.joined() + "Z").utf8)
-        return fields[0] < "2050" ? DER.make(DER.Tag.shortTime, Array(text[2...])) : DER.make(DER.Tag.longTime, text)
+        return fields[0] < "2050"
+            ? DER.make(DER.Tag.utcTime, Array(text[2...])) : DER.make(DER.Tag.generalizedTime, text)
     }
 
     /// The year, month, day, hour, minute and second, each padded to at least two digits.

@@ -28,7 +28,7 @@ package struct Certificate: Equatable, Sendable {
     let keyIdentifier: [UInt8]?
     /// The names of the CRL distribution points. They select the applicable revocation lists if the issuer publishes
     /// several.
-    let listNames: [[UInt8]]
+    let distributionPoints: [[UInt8]]
     /// The OIDs of the extended key usages, or `nil` if the certificate does not restrict them.
     private let usages: [String]?
     /// Whether the key usage, if present, allows digital signatures. Java requires this of client certificates, but
@@ -57,7 +57,7 @@ package struct Certificate: Equatable, Sendable {
         let allowed = keyUsage ?? UInt8.max
         signs = allowed & 0x80 != 0
         maySignLists = allowed & 0x02 != 0
-        listNames = parts("2.5.29.31")?.flatMap(RevocationList.names) ?? []
+        distributionPoints = parts("2.5.29.31")?.flatMap(RevocationList.names) ?? []
     }
 
     /// The DNS names and IP addresses for which the certificate is valid.

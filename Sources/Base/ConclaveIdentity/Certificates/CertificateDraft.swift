@@ -43,7 +43,9 @@ package struct CertificateDraft: Sendable {
             Tag.sequence, DER.make(Tag.identifier, [0x55, 4, 3]), DER.make(Tag.utf8, Array(name.utf8)))
         let subject = DER.make(Tag.sequence, DER.make(Tag.set, commonName))
         let key = SHA1.hash(publicKey)
-        let extensions = restrictions + Self.field(.subjectKey, DER.make(Tag.octets, key)) + Self.naming(signer: issuer)
+        let extensions =
+            restrictions + Self.field(.subjectKey, DER.make(Tag.octets, key))
+            + Self.authorityKeyIdentifier(signer: issuer)
         let body = DER.make(
             Tag.sequence, DER.make(Tag.version, DER.make(Tag.integer, [2])),
             DER.make(Tag.integer, [1], Array(key[..<16])), algorithm, issuer?.encodedSubject ?? subject,
@@ -55,7 +57,7 @@ package struct CertificateDraft: Sendable {
     static let algorithm = DER.make(Tag.sequence, DER.make(Tag.identifier, [0x2A, 0x86, 0x48, 0xCE, 0x3D, 4, 3, 2]))
 
     /// Returns the authority key identifier extension for `signer`, or no bytes if the signer has no key identifier.
-    static func naming(signer: Certificate?) -> [UInt8] {
+    static func authorityKeyIdentifier(signer: Certificate?) -> [UInt8] {
         signer?.keyIdentifier.map { field(.issuerKey, DER.make(Tag.sequence, DER.make(0x80, $0))) } ?? []
     }
 
@@ -71,8 +73,8 @@ package struct CertificateDraft: Sendable {
     }
 
     private static let yes = DER.make(Tag.boolean, [0xFF])
-    private static let accepting = DER.make(Tag.identifier, [0x2B, 6, 1, 5, 5, 7, 3, 1])
-    private static let dialling = DER.make(Tag.identifier, [0x2B, 6, 1, 5, 5, 7, 3, 2])
+    private static let serverAuth = DER.make(Tag.identifier, [0x2B, 6, 1, 5, 5, 7, 3, 1])
+    private static let clientAuth = DER.make(Tag.identifier, [0x2B, 6, 1, 5, 5, 7, 3, 2])
 
     private var restrictions: [UInt8] {
         switch use {
@@ -80,10 +82,10 @@ package struct CertificateDraft: Sendable {
             // The CA may sign certificates and revocation lists, and its path length of 0 forbids intermediate CAs.
             Self.field(.constraints, DER.make(Tag.sequence, Self.yes, DER.make(Tag.integer, [0])))
                 + Self.field(.keyUsage, DER.make(Tag.bits, [1, 0x06]))
-        case .server(let hosts): Self.leaf(hosts, purposes: Self.accepting + Self.dialling)
+        case .server(let hosts): Self.leaf(hosts, purposes: Self.serverAuth + Self.clientAuth)
         // Add a dummy host name. Without one, the common name would be treated as a host name, and a client named like
         // a server could join the ensemble.
-        case .client: Self.leaf([.name("client.invalid")], purposes: Self.dialling)
+        case .client: Self.leaf([.name("client.invalid")], purposes: Self.clientAuth)
         }
     }
 

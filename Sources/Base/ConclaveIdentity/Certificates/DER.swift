@@ -12,8 +12,8 @@ struct DER {
         static let printable: UInt8 = 0x13
         static let teletex: UInt8 = 0x14
         static let ascii: UInt8 = 0x16
-        static let shortTime: UInt8 = 0x17
-        static let longTime: UInt8 = 0x18
+        static let utcTime: UInt8 = 0x17
+        static let generalizedTime: UInt8 = 0x18
         static let general: UInt8 = 0x1B
         static let utf16: UInt8 = 0x1E
         static let sequence: UInt8 = 0x30

@@ -7,7 +7,7 @@ package struct PEM {
     /// Parses a PEM file. Returns `nil` if it has no `-----BEGIN` line.
     package init?(_ bytes: [UInt8]) {
         // Discard spaces, carriage returns and any byte order mark.
-        lines = bytes.split(separator: 0x0A).flatMap { Self.parted($0.filter { 0x21..<0x7F ~= $0 }) }
+        lines = bytes.split(separator: 0x0A).flatMap { Self.splitAfterEndMarker($0.filter { 0x21..<0x7F ~= $0 }) }
         guard lines.contains(where: { $0.hasPrefix("-----BEGIN") }) else { return nil }
     }
 
@@ -52,7 +52,7 @@ package struct PEM {
 
     /// Splits a line after its `-----END …-----` marker. If files were concatenated without a newline, the next block
     /// starts on that same line.
-    private static func parted(_ line: [UInt8]) -> [String] {
+    private static func splitAfterEndMarker(_ line: [UInt8]) -> [String] {
         let (end, dashes) = (Array("-----END".utf8), Array("-----".utf8))
         guard line.starts(with: end), let close = line.dropFirst(end.count).firstRange(of: dashes) else {
             return [String(decoding: line, as: UTF8.self)]

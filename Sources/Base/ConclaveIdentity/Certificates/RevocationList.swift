@@ -33,7 +33,7 @@ package struct RevocationList: Sendable {
         }
         func optional(_ tags: UInt8...) -> DER? { tags.contains { $0 == fields.first?.tag } ? fields.popFirst() : nil }
         start = try CalendarTime(made)
-        end = try optional(DER.Tag.shortTime, DER.Tag.longTime).map(CalendarTime.init)
+        end = try optional(DER.Tag.utcTime, DER.Tag.generalizedTime).map(CalendarTime.init)
         for entry in try optional(DER.Tag.sequence)?.parts() ?? [] {
             let parts = try entry.parts(atLeast: 2)
             revoked[Array(parts[0].content)] = try CalendarTime(parts[1])
@@ -65,7 +65,7 @@ package struct RevocationList: Sendable {
     func covers(_ certificate: Certificate) -> Bool {
         issuer.mayBe(certificate.issuer) && !isIncomplete && !scope.contains(where: Self.partialScopes.contains)
             && !scope.contains(certificate.isAuthority ? Self.onlyLeaves : Self.onlyAuthorities)
-            && (names.isEmpty || names.contains(where: certificate.listNames.contains))
+            && (names.isEmpty || names.contains(where: certificate.distributionPoints.contains))
     }
 
     /// A key made of the issuer and the scope. Lists with the same key are successive versions of one CRL.
@@ -97,7 +97,8 @@ extension RevocationList {
         // Derive the CRL number from the entry count, which works because each new list only adds entries.
         let digits = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: (revoked.count + 1) >> $0) }.drop { $0 == 0 }
         let number = DER.make(Tag.integer, digits.first ?? 0 < 0x80 ? [] : [0], Array(digits))
-        let extensions = CertificateDraft.naming(signer: authority) + CertificateDraft.field(.listNumber, number)
+        let extensions =
+            CertificateDraft.authorityKeyIdentifier(signer: authority) + CertificateDraft.field(.listNumber, number)
         let body = DER.make(
             Tag.sequence, DER.make(Tag.integer, [1]), CertificateDraft.algorithm, authority.encodedSubject,
             now.adding(days: -1).der, authority.end.der, entries.isEmpty ? [] : DER.make(Tag.sequence, entries),

@@ -24,15 +24,15 @@ package struct QuorumPacketDecoder: Sendable {
     /// The number of bytes from `start` that must be buffered before scanning the packet again can make progress.
     private var wanted = QuorumPacket.minimumBytes
     /// The position at which to resume scanning the identities of the incomplete packet at `start`.
-    private var walked: (offset: Int, textsLeft: Int)?
+    private var scanPosition: (offset: Int, textsLeft: Int)?
     /// The copy of the current run of transaction packets, and the number of its bytes already consumed.
     private var run: (bytes: [UInt8], taken: Int) = ([], 0)
     /// A cache of the last request's identities, both encoded and decoded. Consecutive requests often come from the
     /// same client.
-    private var known: (bytes: [UInt8], identities: [Identity]) = ([], [])
+    private var cached: (bytes: [UInt8], identities: [Identity]) = ([], [])
 
     /// Identity lists with a larger encoded size than this are not cached.
-    private static let knownBytes = 1_024
+    private static let cachedBytesLimit = 1_024
 
     /// Creates a decoder that rejects packets whose data exceeds `maximumBytes`.
     package init(maximumBytes: Int = Limits.packet.value) { self.maximumBytes = maximumBytes }
@@ -60,7 +60,7 @@ package struct QuorumPacketDecoder: Sendable {
         }
         start = layout.identities.upperBound
         wanted = QuorumPacket.minimumBytes
-        walked = nil
+        scanPosition = nil
         return packet
     }
 
@@ -71,7 +71,7 @@ package struct QuorumPacketDecoder: Sendable {
             buffer = []
             start = 0
             wanted = QuorumPacket.minimumBytes
-            walked = nil
+            scanPosition = nil
             run = ([], 0)
         }
         return start == 0 ? buffer : Array(buffer[start...])
@@ -106,9 +106,9 @@ package struct QuorumPacketDecoder: Sendable {
         // Each identity has two length-prefixed strings, so it takes at least 8 bytes.
         guard count >= -1, 8 * Int(count) <= maximumBytes else { throw .badIdentities }
         var textsLeft = 2 * max(0, Int(count))
-        if let walked { (position, textsLeft) = (start + walked.offset, walked.textsLeft) }
+        if let scanPosition { (position, textsLeft) = (start + scanPosition.offset, scanPosition.textsLeft) }
         while textsLeft > 0 {
-            walked = (position - start, textsLeft)
+            scanPosition = (position - start, textsLeft)
             guard let length = int32(at: &position) else { return nil }
             guard length >= -1, Int(length) <= maximumBytes - (position - identities) else { throw .badIdentities }
             position += max(0, Int(length))
@@ -170,7 +170,7 @@ package struct QuorumPacketDecoder: Sendable {
     /// Invalid UTF-8 is replaced instead of rejected, as it is in the ACLs that the identities are compared with. One
     /// client's odd identity must not break a learner's connection to the leader.
     private mutating func identities(in range: Range<Int>) -> [Identity] {
-        if buffer.span.extracting(range).hasSameBytes(as: known.bytes.span) { return known.identities }
+        if buffer.span.extracting(range).hasSameBytes(as: cached.bytes.span) { return cached.identities }
         var reader = ByteReader(buffer, in: range.lowerBound + 4..<range.upperBound)
         var identities: [Identity] = []
         // `layout()` has validated the lengths, so these reads fail only at the end of the list.
@@ -180,7 +180,7 @@ package struct QuorumPacketDecoder: Sendable {
                     scheme: String(decoding: buffer[scheme], as: UTF8.self),
                     id: String(decoding: buffer[id], as: UTF8.self)))
         }
-        if range.count <= Self.knownBytes { known = (Array(buffer[range]), identities) }
+        if range.count <= Self.cachedBytesLimit { cached = (Array(buffer[range]), identities) }
         return identities
     }
 

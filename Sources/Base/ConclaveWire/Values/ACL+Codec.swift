@@ -14,7 +14,7 @@ extension ByteReader {
     /// Reads an ACL, which is a vector of `{int permissions, ustring scheme, ustring id}`. A null vector counts as
     /// empty.
     package mutating func readACL(_ text: IdentityText = .strict) throws(DecodingError) -> [ACL] {
-        if goesOn(with: openListBytes) {
+        if continues(with: openListBytes) {
             try skip(openListBytes.count)
             return .open
         }
@@ -28,7 +28,7 @@ extension ByteReader {
         return list
     }
 
-    private func goesOn(with wanted: [UInt8]) -> Bool {
+    private func continues(with wanted: [UInt8]) -> Bool {
         guard remaining >= wanted.count else { return false }
         return bytes.span.extracting(offset..<(offset + wanted.count)).hasSameBytes(as: wanted.span)
     }

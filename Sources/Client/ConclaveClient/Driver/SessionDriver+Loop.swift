@@ -54,33 +54,33 @@ extension SessionDriver {
     /// cancellation handlers take the driver's lock while holding the task's lock.
     private func collect(_ state: inout DriverState) {
         link.store(state.machine.currentLink, ordering: .releasing)
-        state.machine.takeActions(into: &side.actions)
-        for action in side.actions {
+        state.machine.takeActions(into: &deferred.actions)
+        for action in deferred.actions {
             switch action {
             case .complete(let id, let outcome):
                 if let waiter = state.waiters.complete(id, outcome) {
-                    side.resumptions.append((waiter, outcome))
+                    deferred.resumptions.append((waiter, outcome))
                 } else if let cell = state.pipelined.removeValue(forKey: id) {
-                    side.outcomes.append((cell, outcome))
+                    deferred.outcomes.append((cell, outcome))
                 }
             case .fire(let watcher, let event):
                 guard let target = state.watches[watcher] else { continue }
                 if case .once = target { state.watches[watcher] = nil }
-                side.events.append((target, watcher, event))
+                deferred.events.append((target, watcher, event))
             case .endWatch(let watcher, let code):
-                if let target = state.watches.removeValue(forKey: watcher) { side.endings.append((target, code)) }
+                if let target = state.watches.removeValue(forKey: watcher) { deferred.endings.append((target, code)) }
             case .changed(let status):
                 switch status {
                 case .connecting, .over: break
-                case .suspended: side.outage = state.beginOutage() ?? side.outage
+                case .suspended: deferred.outage = state.beginOutage() ?? deferred.outage
                 case .connected, .reconnected, .readOnly: state.endOutage()
                 }
-                side.states += state.observersInOrder.map { ($0, SessionState(status)) }
+                deferred.states += state.observersInOrder.map { ($0, SessionState(status)) }
             case .resolve, .connect, .disconnect, .holdLapsed, .probe, .check, .kerberos: break
             }
         }
         if case .connecting = state.machine.status, state.machine.hasTriedAllHosts {
-            side.outage = state.beginOutage() ?? side.outage
+            deferred.outage = state.beginOutage() ?? deferred.outage
         }
         guard let dispatcher else { return }
         for event in state.machine.takeEvents(now: runtime.turn) { dispatcher.tell(event) }
@@ -89,31 +89,31 @@ extension SessionDriver {
     /// Delivers the collected results and performs the actions in order, then sends the output and resets the timer.
     /// Runs outside the lock.
     private func perform() {
-        side.outage.take()?.fire(())
-        for (observer, state) in side.states { observer.yield(state) }
-        side.states.removeAll(keepingCapacity: true)
+        deferred.outage.take()?.fire(())
+        for (observer, state) in deferred.states { observer.yield(state) }
+        deferred.states.removeAll(keepingCapacity: true)
         // Deliver watch events before replies, so that a caller never sees a change before the event for that change.
-        tellWatches()
-        for (waiter, outcome) in side.resumptions { waiter.resume(returning: outcome) }
-        side.resumptions.removeAll(keepingCapacity: true)
-        for (cell, outcome) in side.outcomes { cell.fire(outcome) }
-        side.outcomes.removeAll(keepingCapacity: true)
-        // No action re-enters the driver synchronously, so `side.actions` cannot change during this loop.
-        for action in side.actions { perform(action) }
-        side.actions.removeAll(keepingCapacity: true)
+        deliverWatchEvents()
+        for (waiter, outcome) in deferred.resumptions { waiter.resume(returning: outcome) }
+        deferred.resumptions.removeAll(keepingCapacity: true)
+        for (cell, outcome) in deferred.outcomes { cell.fire(outcome) }
+        deferred.outcomes.removeAll(keepingCapacity: true)
+        // No action re-enters the driver synchronously, so `deferred.actions` cannot change during this loop.
+        for action in deferred.actions { perform(action) }
+        deferred.actions.removeAll(keepingCapacity: true)
         flush()
-        rearm()
+        resetTimer()
     }
 
-    private func tellWatches() {
-        for (target, watcher, event) in side.events {
+    private func deliverWatchEvents() {
+        for (target, watcher, event) in deferred.events {
             switch target {
             case .once(let cell): cell.fire(.success(event))
             case .persistent(let queue): if !queue.append(event) { drop(watcher) }
             }
         }
-        side.events.removeAll(keepingCapacity: true)
-        for (target, code) in side.endings {
+        deferred.events.removeAll(keepingCapacity: true)
+        for (target, code) in deferred.endings {
             let reason =
                 switch code {
                 case .noWatcher: "the watch was removed"
@@ -126,7 +126,7 @@ extension SessionDriver {
             case .persistent(let queue): queue.end(failure)
             }
         }
-        side.endings.removeAll(keepingCapacity: true)
+        deferred.endings.removeAll(keepingCapacity: true)
     }
 
     private func perform(_ action: SessionAction) {
@@ -176,7 +176,7 @@ extension SessionDriver {
 
     // MARK: Time
 
-    func rearm() { runtime.wake(self, at: state.withLock { $0.machine.nextDeadline }) }
+    func resetTimer() { runtime.wake(self, at: state.withLock { $0.machine.nextDeadline }) }
 
     package func timerFired() {
         state.withLock { state in

@@ -27,7 +27,7 @@ package final class SessionDriver: Sendable {
     /// Fired when the session is over.
     let isOver = OneShot<Void>()
     // SAFETY: Only `collect` and `perform` use this property, and both always run on the runtime's single event loop.
-    nonisolated(unsafe) let side: LoopSide
+    nonisolated(unsafe) let deferred: DeferredWork
     /// Whether requests have a timeout. If so, each new request may bring the next deadline forward and must reset the
     /// timer.
     let hasRequestTimeout: Bool
@@ -65,7 +65,7 @@ package final class SessionDriver: Sendable {
         hasRequestTimeout = session.requestTimeoutMilliseconds != nil
         let machine = SessionMachine(session, servers: servers, seed: runtime.random())
         state = Mutex(DriverState(machine))
-        side = LoopSide()
+        deferred = DeferredWork()
     }
 
     // MARK: Session properties
@@ -197,14 +197,14 @@ package final class SessionDriver: Sendable {
         submit: (inout DriverState, Instant) throws(RequestFailure) -> RequestID
     ) async -> RequestOutcome {
         guard let instruments else { return await observed(attempted, path, submit) }
-        return await outcome(telling: instruments, attempted, path, failure: failure, submit: submit)
+        return await outcome(reportingTo: instruments, attempted, path, failure: failure, submit: submit)
     }
 
     /// Runs a call and reports its start and end to the instruments. This is kept out of line, so that clients without
     /// instruments pay only for a nil check.
     @inline(never)
     private func outcome(
-        telling instruments: any ClientInstruments, _ attempted: String, _ path: String?,
+        reportingTo instruments: any ClientInstruments, _ attempted: String, _ path: String?,
         failure: (ReplyBody) -> ZooKeeperError?,
         submit: (inout DriverState, Instant) throws(RequestFailure) -> RequestID
     ) async -> RequestOutcome {
@@ -247,7 +247,7 @@ package final class SessionDriver: Sendable {
         }
         if let failure = submitted.failure { return .failed(failure) }
         if let job = submitted.job { send(job) }
-        if hasRequestTimeout { runtime.submit { self.rearm() } }
+        if hasRequestTimeout { runtime.submit { self.resetTimer() } }
         let id = submitted.id
         return await withTaskCancellationHandler {
             await withUnsafeContinuation { (waiter: WaiterTable.Waiter) in

@@ -10,7 +10,7 @@ struct WaiterTable {
     private enum Slot {
         case free
         /// The request has been submitted, but its caller has not suspended yet.
-        case coming(RequestID)
+        case submitted(RequestID)
         case waiting(RequestID, Waiter)
         /// The outcome arrived before the caller suspended.
         case answered(RequestID, RequestOutcome)
@@ -26,10 +26,14 @@ struct WaiterTable {
     /// Reserves a slot for a submitted request whose caller is about to wait.
     mutating func expect(_ id: RequestID) {
         if case .free = ring[position(id)] {
-            ring[position(id)] = .coming(id)
+            ring[position(id)] = .submitted(id)
         } else {
             if overflow.count * 4 >= ring.count, ring.count < 1 << 17 { grow() }
-            if case .free = ring[position(id)] { ring[position(id)] = .coming(id) } else { overflow[id] = .coming(id) }
+            if case .free = ring[position(id)] {
+                ring[position(id)] = .submitted(id)
+            } else {
+                overflow[id] = .submitted(id)
+            }
         }
     }
 
@@ -38,7 +42,7 @@ struct WaiterTable {
     mutating func park(_ id: RequestID, _ waiter: Waiter) -> RequestOutcome? {
         let position = position(id)
         switch ring[position] {
-        case .coming(let known) where known == id:
+        case .submitted(let known) where known == id:
             ring[position] = .waiting(id, waiter)
             return nil
         case .answered(let known, let outcome) where known == id:
@@ -64,7 +68,7 @@ struct WaiterTable {
         case .waiting(let known, let waiter) where known == id:
             ring[position] = .free
             return waiter
-        case .coming(let known) where known == id:
+        case .submitted(let known) where known == id:
             ring[position] = .answered(id, outcome)
             return nil
         default: break
@@ -73,7 +77,7 @@ struct WaiterTable {
         case .waiting(_, let waiter):
             overflow[id] = nil
             return waiter
-        case .coming: overflow[id] = .answered(id, outcome)
+        case .submitted: overflow[id] = .answered(id, outcome)
         case .answered, .free, nil: break
         }
         return nil
@@ -90,7 +94,7 @@ struct WaiterTable {
             let id: RequestID
             switch slot {
             case .free: continue
-            case .coming(let number), .waiting(let number, _), .answered(let number, _): id = number
+            case .submitted(let number), .waiting(let number, _), .answered(let number, _): id = number
             }
             if case .free = ring[position(id)] { ring[position(id)] = slot } else { overflow[id] = slot }
         }

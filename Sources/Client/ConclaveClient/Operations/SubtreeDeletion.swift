@@ -27,9 +27,9 @@ struct SubtreeDeletion {
 
     static let defaultBatch = 1_000
     /// The maximum number of concurrent requests.
-    private static let width = 8
+    private static let concurrencyLimit = 8
     /// The maximum number of attempts if other clients keep creating nodes in the subtree.
-    private static let rounds = 16
+    private static let attemptLimit = 16
 
     func run() async throws(ZooKeeperError) {
         guard try await client.exists(path) != nil else {
@@ -41,7 +41,7 @@ struct SubtreeDeletion {
                 return try await delete(list)
             } catch {
                 // `notEmpty` means that another client created a node after the listing, so list the subtree again.
-                guard error.code == .notEmpty, round < Self.rounds else { throw error }
+                guard error.code == .notEmpty, round < Self.attemptLimit else { throw error }
             }
         }
     }
@@ -54,7 +54,7 @@ struct SubtreeDeletion {
         while next < list.count {
             var parts: [[String]] = []
             let first = next
-            while parts.count < Self.width, next < list.count {
+            while parts.count < Self.concurrencyLimit, next < list.count {
                 parts.append(list.paths(from: next, limit: batch))
                 next += parts[parts.count - 1].count
             }
@@ -113,7 +113,7 @@ struct SubtreeDeletion {
         for (parent, result) in zip(paths, try await client.read(paths.map { .children($0) })) {
             switch result {
             // Skip `/zookeeper`, which belongs to the servers and cannot be deleted.
-            case .children(let names): all.append(parent == "/" ? names.filter(isOurs) : names)
+            case .children(let names): all.append(parent == "/" ? names.filter(isDeletable) : names)
             case .failed(let error):
                 // `noNode` means that another client has already deleted this node.
                 guard error.code == .noNode else { throw error }
@@ -125,7 +125,7 @@ struct SubtreeDeletion {
         return all
     }
 
-    private func isOurs(_ name: String) -> Bool { client.chroot != "/" || name != "zookeeper" }
+    private func isDeletable(_ name: String) -> Bool { client.chroot != "/" || name != "zookeeper" }
 
     // MARK: Deleting
 
@@ -140,15 +140,15 @@ struct SubtreeDeletion {
             while end > 0 {
                 let paths = list.paths(before: end, limit: batch)
                 let first = end - paths.count
-                while running == Self.width || running > 0 && list.parent(of: last) >= first {
+                while running == Self.concurrencyLimit || running > 0 && list.parent(of: last) >= first {
                     running -= 1
                     if case let failure?? = await group.next() { return failure }
                 }
                 if running == 0 { last = end - 1 }
                 running += 1
                 // The root of the whole tree cannot be deleted.
-                let doomed = paths.last == "/" && client.chroot == "/" ? paths.dropLast() : paths[...]
-                group.addTask { await delete(doomed) }
+                let deletable = paths.last == "/" && client.chroot == "/" ? paths.dropLast() : paths[...]
+                group.addTask { await delete(deletable) }
                 end = first
             }
             for await failure in group where failure != nil { return failure }

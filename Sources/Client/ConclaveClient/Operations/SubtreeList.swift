@@ -13,7 +13,7 @@ struct SubtreeList {
     var count: Int { nodes.count }
 
     /// Returns the index of a node's parent, or -1 for the root. Parent indices never decrease along the list.
-    func parent(of place: Int) -> Int { Int(nodes[place].parent) }
+    func parent(of index: Int) -> Int { Int(nodes[index].parent) }
 
     /// Appends the children of the node at index `parent`, which must increase from call to call.
     mutating func append(_ names: some Collection<String>, below parent: Int) {
@@ -34,15 +34,15 @@ struct SubtreeList {
     /// The maximum total size of the paths in one request. It is far below the usual server limit.
     private static let requestBytes = 65_536
 
-    private func paths(of places: some Collection<Int>) -> [String] {
+    private func paths(of indices: some Collection<Int>) -> [String] {
         var paths: [String] = []
-        paths.reserveCapacity(places.count)
+        paths.reserveCapacity(indices.count)
         var bytes = 0
         // Cache the parent's path, because adjacent nodes usually share a parent.
-        var folder = (place: -1, path: "")
-        for place in places {
-            let node = nodes[place]
-            if node.parent != folder.place || paths.isEmpty { folder = (Int(node.parent), self.folder(node.parent)) }
+        var folder = (index: -1, path: "")
+        for index in indices {
+            let node = nodes[index]
+            if node.parent != folder.index || paths.isEmpty { folder = (Int(node.parent), self.folder(node.parent)) }
             let path = folder.path + node.name
             bytes += path.utf8.count
             if !paths.isEmpty, bytes > Self.requestBytes { break }
@@ -52,12 +52,12 @@ struct SubtreeList {
     }
 
     /// Returns the path of the node at this index with a trailing slash, or an empty string for index -1.
-    private func folder(_ place: Int32) -> String {
+    private func folder(_ index: Int32) -> String {
         var names: [String] = []
-        var place = place
-        while place >= 0 {
-            names.append(nodes[Int(place)].name)
-            place = nodes[Int(place)].parent
+        var index = index
+        while index >= 0 {
+            names.append(nodes[Int(index)].name)
+            index = nodes[Int(index)].parent
         }
         // The path "/" already ends with a slash.
         return names.reversed().reduce(into: "") { $0 += $1 == "/" ? $1 : $1 + "/" }

@@ -25,7 +25,9 @@ extension ZooKeeperClient {
         var isInDoubt = false
         while true {
             do throws(ZooKeeperError) {
-                if isInDoubt, let node = try await findOwn(name, isEphemeral: mode.isEphemeral) { return node }
+                if isInDoubt, let node = try await findProtectedNode(name, isEphemeral: mode.isEphemeral) {
+                    return node
+                }
                 return try await create(name.path, data, mode: mode, acl: acl)
             } catch {
                 switch error.code {
@@ -43,7 +45,7 @@ extension ZooKeeperClient {
     ///
     /// The sync brings the server up to date with all committed writes. A create that is still in transit through the
     /// old server cannot commit later, because servers reject requests from a session's previous connection.
-    private func findOwn(
+    private func findProtectedNode(
         _ name: ProtectedName, isEphemeral: Bool
     ) async throws(ZooKeeperError) -> CreatedNode? {
         try await sync(name.parent)
@@ -63,7 +65,7 @@ extension ZooKeeperClient {
 
     private func cleanUp(_ name: ProtectedName, isEphemeral: Bool) {
         let remove: Cleaner.Work = { client throws(ZooKeeperError) in
-            guard let node = try await client.findOwn(name, isEphemeral: isEphemeral) else { return }
+            guard let node = try await client.findProtectedNode(name, isEphemeral: isEphemeral) else { return }
             try await client.delete(node.path)
         }
         if isEphemeral {

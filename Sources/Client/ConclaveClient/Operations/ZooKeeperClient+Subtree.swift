@@ -6,9 +6,9 @@ extension ZooKeeperClient {
         var missing = [try driver.fullPath(path, for: "ensurePath")]
         // Walk up until a create succeeds, then back down. If the parent exists, this costs only one request.
         while let next = missing.last {
-            let outcome = await driver.makeOrFind(next, acl, asked: path)
+            let outcome = await driver.createIfMissing(next, acl, asked: path)
             switch outcome {
-            case .there: missing.removeLast()
+            case .exists: missing.removeLast()
             case .noParent:
                 guard let parent = next.parent, parent != .root, missing.count <= next.utf8.count else {
                     throw ZooKeeperError(

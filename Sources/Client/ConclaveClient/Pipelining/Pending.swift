@@ -22,7 +22,7 @@ package struct Pending<Value>: Sendable {
         // The wait throws only if the task is cancelled.
         if (try? await call.outcome.wait()) == nil { call.cancelPipeline() }
         let outcome = await call.outcome.outcome()
-        if let observer = ClientStep.observer, call.isFirstLook() { await observer("answer \(call.step)") }
+        if let observer = ClientStep.observer, call.isFirstObservation() { await observer("answer \(call.step)") }
         do {
             let value = try decode(call.driver, outcome)
             call.end(nil)
@@ -66,7 +66,7 @@ final class PipelinedCall: Sendable {
         var pipeline: [RequestID] = []
         var watch: Watch?
         var ended: (@Sendable (ZooKeeperError?) -> Void)?
-        var hasBeenLookedAt = false
+        var hasBeenObserved = false
     }
 
     let driver: SessionDriver
@@ -82,12 +82,12 @@ final class PipelinedCall: Sendable {
     }
 
     deinit {
-        let (id, arms, isTold) = state.withLock { ($0.id, $0.watch != nil, $0.ended != nil) }
+        let (id, arms, isInstrumented) = state.withLock { ($0.id, $0.watch != nil, $0.ended != nil) }
         // Cancel the request before its watch is released, or the reply would register a watcher with no owner.
         if arms, let id, outcome.value == nil { driver.cancel([id]) }
-        guard isTold else { return }
-        let unheard = RequestFailure(.cancelled, wasSent: true, reason: "nobody has waited for the answer")
-        end(driver.error(outcome.value ?? .failed(unheard), attempted, path) { _ in nil })
+        guard isInstrumented else { return }
+        let abandoned = RequestFailure(.cancelled, wasSent: true, reason: "nobody has waited for the answer")
+        end(driver.error(outcome.value ?? .failed(abandoned), attempted, path) { _ in nil })
     }
 
     /// The operation and path, as reported to the test hook ``ClientStep/observer``.
@@ -101,9 +101,9 @@ final class PipelinedCall: Sendable {
 
     func cancelPipeline() { driver.cancel(state.withLock { $0.pipeline }) }
 
-    func isFirstLook() -> Bool { !state.withLock { exchange(&$0.hasBeenLookedAt, with: true) } }
+    func isFirstObservation() -> Bool { !state.withLock { exchange(&$0.hasBeenObserved, with: true) } }
 
-    func begin(telling instruments: any ClientInstruments) {
+    func begin(reportingTo instruments: any ClientInstruments) {
         let ended = instruments.began(ClientCall(attempted, path: path))
         state.withLock { $0.ended = ended }
     }

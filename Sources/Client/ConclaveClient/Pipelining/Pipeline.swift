@@ -46,7 +46,7 @@ package struct Pipeline {
     package mutating func provide(
         _ path: String, _ data: [UInt8] = [], mode: CreateMode, acl: [ACL]
     ) -> Pending<CreatedNode> {
-        defer { calls[calls.count - 1].isTold = false }
+        defer { calls[calls.count - 1].isInstrumented = false }
         return create(path, data, mode: mode, acl: acl)
     }
 
@@ -151,10 +151,10 @@ package struct Pipeline {
 
     private func announce() async {
         if let observer = ClientStep.observer {
-            for call in calls where call.isTold { await observer("send \(call.call.step)") }
+            for call in calls where call.isInstrumented { await observer("send \(call.call.step)") }
         }
         guard let instruments = driver.instruments else { return }
-        for call in calls where call.isTold && call.request != nil { call.call.begin(telling: instruments) }
+        for call in calls where call.isInstrumented && call.request != nil { call.call.begin(reportingTo: instruments) }
     }
 
     // MARK: - Adding
@@ -202,5 +202,5 @@ struct PipelinedRequest {
     let request: ClientRequest?
     var interest: WatchInterest?
     /// Whether the call is reported to the client's instruments.
-    var isTold = true
+    var isInstrumented = true
 }

@@ -34,7 +34,7 @@ extension SessionDriver {
     }
 
     func flush(_ urgency: Pipeline.Urgency) {
-        if hasRequestTimeout { runtime.submit { self.rearm() } }
+        if hasRequestTimeout { runtime.submit { self.resetTimer() } }
         switch urgency {
         case .now: flush()
         case .soon:

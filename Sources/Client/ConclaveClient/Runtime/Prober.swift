@@ -15,7 +15,7 @@ final class Prober: ConnectionDelegate {
     }
 
     private let loop: EventLoop
-    private var dial: Dial?
+    private var dial: ConnectionAttempt?
     private var connection: Connection?
     private var timer: TimerToken?
     private var answer: [UInt8] = []
@@ -32,7 +32,8 @@ final class Prober: ConnectionDelegate {
         self.loop = loop
         self.timeoutMilliseconds = timeoutMilliseconds
         self.completion = completion
-        dial = Dial(on: loop, to: address, host: host, tls: tls, timeoutMilliseconds: timeoutMilliseconds) {
+        dial = ConnectionAttempt(on: loop, to: address, host: host, tls: tls, timeoutMilliseconds: timeoutMilliseconds)
+        {
             if case .open(let socket, let engine) = $0 { self.ask(socket, engine) } else { self.finish() }
         }
     }

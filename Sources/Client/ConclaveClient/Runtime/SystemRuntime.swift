@@ -8,13 +8,13 @@ package final class SystemRuntime: ClientRuntime {
     let loop: EventLoop
     // SAFETY: This property is used only on the event loop. The resolver's callbacks switch to the loop before they use
     // it.
-    nonisolated(unsafe) private let lines = Lines()
+    nonisolated(unsafe) private let state = LoopState()
 
-    private final class Lines {
+    private final class LoopState {
         /// The addresses from the most recent name lookup.
         var addresses: [SocketAddress] = []
         var host = ""
-        var connector: (link: UInt32, connector: Dial)?
+        var connector: (link: UInt32, connector: ConnectionAttempt)?
         var link: SocketLink?
         /// The address and host name of the most recent connection attempt.
         var present: (address: SocketAddress, host: String)?
@@ -71,7 +71,7 @@ package final class SystemRuntime: ClientRuntime {
                 switch result {
                 case .success(let addresses):
                     // The result of an outdated lookup must not replace the address list that is in use.
-                    if driver.isResolving(attempt) { (self.lines.addresses, self.lines.host) = (addresses, host.host) }
+                    if driver.isResolving(attempt) { (self.state.addresses, self.state.host) = (addresses, host.host) }
                     driver.resolved(attempt, addresses: addresses.count)
                 case .failure(let failure): driver.resolutionFailed(attempt, reason: failure.description)
                 }
@@ -81,18 +81,18 @@ package final class SystemRuntime: ClientRuntime {
 
     package func connect(_ link: UInt32, address: Int, for driver: SessionDriver) {
         // The timeout here is generous, because the session machine enforces its own, shorter deadline.
-        let connector = Dial(
-            on: loop, to: lines.addresses[address], host: lines.host, tls: driver.tls, timeoutMilliseconds: 60_000
+        let connector = ConnectionAttempt(
+            on: loop, to: state.addresses[address], host: state.host, tls: driver.tls, timeoutMilliseconds: 60_000
         ) { [self] result in
-            lines.connector = nil
+            state.connector = nil
             switch result {
             case .open(let socket, let engine):
                 open(link, SharedSocket(socket, tls: engine.map(SecureStream.init)), for: driver)
             case .failed(let reason): driver.lost(link, reason)
             }
         }
-        lines.connector = (link, connector)
-        lines.present = (lines.addresses[address], lines.host)
+        state.connector = (link, connector)
+        state.present = (state.addresses[address], state.host)
     }
 
     private func open(_ number: UInt32, _ socket: SharedSocket, for driver: SessionDriver) {
@@ -102,19 +102,19 @@ package final class SystemRuntime: ClientRuntime {
         } catch {
             return driver.lost(number, error.description)
         }
-        lines.link = link
+        state.link = link
         driver.opened(number, socket)
     }
 
     package func disconnect(_ number: UInt32) {
-        if let (link, connector) = lines.connector, link == number {
+        if let (link, connector) = state.connector, link == number {
             connector.cancel()
-            lines.connector = nil
+            state.connector = nil
         }
-        guard let link = lines.link, link.number == number else { return }
+        guard let link = state.link, link.number == number else { return }
         if let token = link.token { loop.remove(token) }
         link.token = nil
-        lines.link = nil
+        state.link = nil
     }
 
     package func probe(_ host: HostAddress, for driver: SessionDriver) {
@@ -123,10 +123,10 @@ package final class SystemRuntime: ClientRuntime {
                 guard case .success(let addresses) = result, let address = addresses.first else {
                     return driver.probed(host, hasQuorum: false)
                 }
-                self.lines.prober?.cancel()
-                self.lines.prober = Prober(loop: self.loop, address: address, host: host.host, tls: driver.tls) {
+                self.state.prober?.cancel()
+                self.state.prober = Prober(loop: self.loop, address: address, host: host.host, tls: driver.tls) {
                     outcome in
-                    self.lines.prober = nil
+                    self.state.prober = nil
                     guard case .answered(let hasQuorum) = outcome else { return driver.probed(host, hasQuorum: false) }
                     driver.probed(host, hasQuorum: hasQuorum)
                 }
@@ -135,7 +135,7 @@ package final class SystemRuntime: ClientRuntime {
     }
 
     package func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
-        guard let (present, name) = lines.present else { return }
+        guard let (present, name) = state.present else { return }
         guard let host else { return check(id, present, name, countsClose: true, for: driver) }
         Resolver.resolveAside(host: host.host, port: host.port) { result in
             // Treat a name that cannot be resolved like a server that does not respond.
@@ -155,44 +155,44 @@ package final class SystemRuntime: ClientRuntime {
     private func check(
         _ id: UInt32, _ address: SocketAddress, _ host: String, countsClose: Bool, for driver: SessionDriver
     ) {
-        guard lines.checks != nil else { return }
-        lines.checkCount += 1
-        let number = lines.checkCount
+        guard state.checks != nil else { return }
+        state.checkCount += 1
+        let number = state.checkCount
         let prober = Prober(
             loop: loop, address: address, host: host, tls: driver.tls,
             timeoutMilliseconds: SessionMachine.checkMilliseconds
         ) { [self] outcome in
-            lines.checks?[number] = nil
+            state.checks?[number] = nil
             switch outcome {
             case .silent: break
             case .closed: if countsClose { driver.checked(id) }
             case .answered: driver.checked(id)
             }
         }
-        lines.checks?[number] = prober
+        state.checks?[number] = prober
     }
 
     package func awaitWritable() {
-        if let token = lines.link?.token { loop.update(token, to: [.readable, .writable]) }
+        if let token = state.link?.token { loop.update(token, to: [.readable, .writable]) }
     }
 
     package func wake(_ driver: SessionDriver, at moment: Instant) {
         // Keep an earlier timer. Firing too early is harmless, because the driver then just sets the timer again.
-        guard moment < lines.timerAt else { return }
-        if let timer = lines.timer { loop.cancel(timer) }
-        lines.timerAt = moment
-        lines.timer = loop.schedule(at: moment) {
-            self.lines.timer = nil
-            self.lines.timerAt = .distantFuture
+        guard moment < state.timerAt else { return }
+        if let timer = state.timer { loop.cancel(timer) }
+        state.timerAt = moment
+        state.timer = loop.schedule(at: moment) {
+            self.state.timer = nil
+            self.state.timerAt = .distantFuture
             driver.timerFired()
         }
     }
 
     package func stop() {
-        if let timer = lines.timer { loop.cancel(timer) }
-        lines.timer = nil
-        lines.prober?.cancel()
-        lines.prober = nil
-        for check in (lines.checks.take() ?? [:]).values { check.cancel() }
+        if let timer = state.timer { loop.cancel(timer) }
+        state.timer = nil
+        state.prober?.cancel()
+        state.prober = nil
+        for check in (state.checks.take() ?? [:]).values { check.cancel() }
     }
 }

@@ -59,7 +59,7 @@ extension SessionDriver {
 
     /// Whether the session ended within the last second because no server was reachable. If so, the next session can
     /// assume that the outage continues.
-    var hasJustGivenUp: Bool {
+    var endedInRecentOutage: Bool {
         state.withLock { $0.endedInOutage }.map { runtime.sessionNow.duration(since: $0) < .seconds(1) } ?? false
     }
 

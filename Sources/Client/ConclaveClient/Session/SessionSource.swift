@@ -50,13 +50,13 @@ extension SessionSource {
     /// - Parameter isRepeatable: pass `false` for a write that must not be resent after a lost connection, because it
     ///   may have been executed.
     package func ask<R>(
-        isRepeatable: Bool = true, _ question: (ZooKeeperClient) async throws(ZooKeeperError) -> R
+        isRepeatable: Bool = true, _ operation: (ZooKeeperClient) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         var client = session
         var deadline: Instant?
         while true {
             do throws(ZooKeeperError) {
-                return try await question(client)
+                return try await operation(client)
             } catch {
                 guard isRepeatable, error.code == .connectionLoss else {
                     client = try successor(of: client, after: error, whileUnreachable: false)

@@ -74,7 +74,7 @@ final class EventQueue: Sendable {
             return (nil, true)
         }
         reader?.resume(returning: .event(event))
-        if reader == nil { tellObserver() }
+        if reader == nil { notifyObserver() }
         return hasRoom
     }
 
@@ -87,23 +87,23 @@ final class EventQueue: Sendable {
             return state.readers.map(\.waiter)
         }
         for reader in readers { reader.resume(returning: .ended(failure)) }
-        tellObserver()
+        notifyObserver()
     }
 
     /// Calls the observer once, as soon as an event is buffered or the queue has ended. This replaces any earlier
     /// observer.
     func whenUnread(_ observer: @escaping @Sendable () -> Void) {
-        let hasNews = state.withLock { state in
+        let isReadable = state.withLock { state in
             state.observer = observer
             return state.head < state.events.count || state.failure != nil
         }
-        if hasNews { tellObserver() }
+        if isReadable { notifyObserver() }
     }
 
-    private func tellObserver() { state.withLock { $0.observer.take() }?() }
+    private func notifyObserver() { state.withLock { $0.observer.take() }?() }
 
     /// Returns the same result as ``next()``, or `nil` if that method would have to wait.
-    func nextIfThere() -> Next? { state.withLock { $0.take() } }
+    func poll() -> Next? { state.withLock { $0.take() } }
 
     func next() async -> Next {
         let number = state.withLock { state in

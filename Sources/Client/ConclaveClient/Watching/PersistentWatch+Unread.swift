@@ -12,7 +12,7 @@ extension PersistentWatch {
     package func takeUnread() throws(ZooKeeperError) -> [WatchEvent] {
         var unread: [WatchEvent] = []
         while true {
-            switch events.nextIfThere() {
+            switch events.poll() {
             case .event(let event): unread.append(event)
             case .cancelled, nil: return unread
             case .ended(let failure):

@@ -8,7 +8,7 @@ struct ServerSelector: Sendable {
 
     private(set) var hosts: HostList
     private var random: SeededRandom
-    private var backOff = BackOff()
+    private var backoff = Backoff()
     /// Whether the current attempt is a reconnect to the server that has just closed the connection.
     private var isReturning = false
     /// The number of the current name lookup. It lets the session ignore late results of earlier lookups.
@@ -25,7 +25,7 @@ struct ServerSelector: Sendable {
     }
 
     var current: HostAddress { hosts.current }
-    var hasTriedAll: Bool { backOff.failures >= hosts.count }
+    var hasTriedAll: Bool { backoff.failures >= hosts.count }
     var hasAddressesLeft: Bool { !addresses.isEmpty }
     /// The number of failover targets: the other hosts or, if there is only one host, at most one of its other
     /// addresses.
@@ -38,7 +38,7 @@ struct ServerSelector: Sendable {
         return now.advanced(byMilliseconds: isReturning ? min(share, Self.returnMilliseconds) : share)
     }
 
-    mutating func nextDelayMilliseconds() -> Int64 { backOff.delay(hosts: hosts.count, using: &random) }
+    mutating func nextDelayMilliseconds() -> Int64 { backoff.delay(hosts: hosts.count, using: &random) }
 
     mutating func nextHost(now: Instant) -> HostAddress {
         attempt &+= 1
@@ -57,7 +57,7 @@ struct ServerSelector: Sendable {
 
     /// Counts a failed attempt towards the backoff. A failed reconnect to the previous server does not count, so that a
     /// full round through all servers still follows without delay.
-    mutating func attemptFailed() { if !exchange(&isReturning, with: false) { backOff.failed() } }
+    mutating func attemptFailed() { if !exchange(&isReturning, with: false) { backoff.failed() } }
 
     mutating func established() {
         hosts.trustCurrent()
@@ -68,8 +68,8 @@ struct ServerSelector: Sendable {
     ///
     /// - Parameter mayReturn: whether to retry the same server first, provided that the connection was stable.
     mutating func lost(afterMilliseconds lived: Int64, mayReturn: Bool) {
-        backOff.lost(after: lived)
-        isReturning = mayReturn && backOff.failures == 0 && hosts.count > 1
+        backoff.lost(after: lived)
+        isReturning = mayReturn && backoff.failures == 0 && hosts.count > 1
         if isReturning { prefer(current) }
     }
 

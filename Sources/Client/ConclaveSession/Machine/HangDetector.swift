@@ -11,7 +11,7 @@ import ConclaveCore
 /// server answers immediately. The client leaves its server only if another server (the *witness*) does answer a check.
 /// Otherwise the fault may lie with the client's own host or network.
 struct HangDetector: Sendable {
-    enum Order: Equatable {
+    enum Action: Equatable {
         case heartbeat
         /// Check the server that is `step` positions after the current server in the host list. Step 0 is the current
         /// server.
@@ -56,7 +56,7 @@ struct HangDetector: Sendable {
     private var roundTripMilliseconds: Int64 = 0
     /// The number of consecutive checks that found no hang. Each one doubles the delay before the next check, so that a
     /// slow server is not flooded with checks.
-    private var acquittals = 0
+    private var falseAlarms = 0
     /// The number of connection attempts abandoned since the last successful handshake. Each one doubles the time
     /// allowed for the next attempt, so that a distant server is reached eventually.
     private var abandoned = 0
@@ -68,7 +68,7 @@ struct HangDetector: Sendable {
     /// - Parameter others: the number of other servers to fail over to. If it is 0, detection is off.
     mutating func dialled(others: Int, now: Instant) {
         (self.others, isConnecting, heartbeatSentAt, roundTripMilliseconds) = (others, true, nil, 0)
-        (heardAt, acquittals) = (now, 0)
+        (heardAt, falseAlarms) = (now, 0)
         enter(others > 0 ? .suspecting : .off, for: Self.answerMilliseconds << abandoned, now: now)
     }
 
@@ -81,7 +81,7 @@ struct HangDetector: Sendable {
 
     mutating func heard(now: Instant) {
         if case .off = stage { return }
-        (heardAt, acquittals) = (now, 0)
+        (heardAt, falseAlarms) = (now, 0)
         enter(.listening, for: Self.quietMilliseconds, now: now)
     }
 
@@ -102,7 +102,7 @@ struct HangDetector: Sendable {
     /// - Parameter sentBytes: the total size of the requests that the current server has not answered yet.
     mutating func checked(_ id: UInt32, sentBytes: Int, now: Instant) {
         guard case .checking(var check) = stage, id &- check.id <= check.askedOthers else { return }
-        guard id != check.id else { return acquit(now: now) }
+        guard id != check.id else { return recordFalseAlarm(now: now) }
         guard check.witness == nil else { return }
         check.witness = Int(id &- check.id)
         stage = .checking(check)
@@ -123,7 +123,7 @@ struct HangDetector: Sendable {
     ///   - awaitsAnswer: whether the client is waiting for a reply from the server.
     ///   - idleMilliseconds: how long an idle client waits before it sends a heartbeat, or `nil` if heartbeats are not
     ///     allowed.
-    mutating func tick(awaitsAnswer: Bool, idleMilliseconds: Int64?, now: Instant) -> Order? {
+    mutating func tick(awaitsAnswer: Bool, idleMilliseconds: Int64?, now: Instant) -> Action? {
         switch stage {
         case .off: return nil
         case .listening:
@@ -141,18 +141,18 @@ struct HangDetector: Sendable {
             nextID &+= UInt32(Self.witnessLimit + 1)
             enter(.checking(check), for: Self.headStartMilliseconds + 2 * roundTripMilliseconds, now: now)
             return .check(id: check.id, step: 0)
-        case .checking(let check): return goOn(with: check, now: now)
+        case .checking(let check): return proceed(with: check, now: now)
         }
     }
 
-    private mutating func goOn(with check: consuming Check, now: Instant) -> Order? {
+    private mutating func proceed(with check: consuming Check, now: Instant) -> Action? {
         if let step = check.witness {
             if isConnecting { abandoned = min(abandoned + 1, 6) }
             stop()
             return .leave(step: step)
         }
         guard check.askedOthers < min(others, Self.witnessLimit) else {
-            acquit(now: now)
+            recordFalseAlarm(now: now)
             return nil
         }
         check.askedOthers += 1
@@ -162,9 +162,9 @@ struct HangDetector: Sendable {
         return .check(id: id, step: step)
     }
 
-    private mutating func acquit(now: Instant) {
-        acquittals = min(acquittals + 1, 5)
-        enter(.suspecting, for: Self.answerMilliseconds << acquittals, now: now)
+    private mutating func recordFalseAlarm(now: Instant) {
+        falseAlarms = min(falseAlarms + 1, 5)
+        enter(.suspecting, for: Self.answerMilliseconds << falseAlarms, now: now)
     }
 
     private mutating func enter(_ next: Stage, for milliseconds: Int64, now: Instant) {

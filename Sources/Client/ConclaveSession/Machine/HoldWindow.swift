@@ -28,7 +28,7 @@ import ConclaveCore
 /// If the user has configured a margin, every answered ping or write extends the window immediately.
 package struct HoldWindow: Equatable, Sendable {
     /// A request that the server has answered but may not have reported to the leader yet.
-    private struct Untold: Equatable, Sendable {
+    private struct UnreportedRequest: Equatable, Sendable {
         let sentAt: Instant
         let answeredAt: Instant
     }
@@ -42,7 +42,7 @@ package struct HoldWindow: Equatable, Sendable {
     private(set) var isConfirming = false
     /// At most two requests, in reply order. The older one counts for the window after half a tick has passed, and the
     /// newer one then takes its place.
-    private var untold: [Untold] = []
+    private var unreported: [UnreportedRequest] = []
     /// Whether the session has ended or is being closed. If so, replies no longer extend the window.
     private var hasEnded = false
 
@@ -66,7 +66,7 @@ package struct HoldWindow: Equatable, Sendable {
     package mutating func connected(timeoutMilliseconds: Int32) {
         self.timeoutMilliseconds = Int64(timeoutMilliseconds)
         isConfirming = false
-        untold = []
+        unreported = []
     }
 
     /// Extends the window, because a request sent at `sentAt` is known to have reached the leader.
@@ -78,20 +78,20 @@ package struct HoldWindow: Equatable, Sendable {
     /// applies to the earlier replies on this connection.
     package mutating func confirmed() {
         isConfirming = true
-        for request in untold { proved(sentAt: request.sentAt) }
-        untold = []
+        for request in unreported { proved(sentAt: request.sentAt) }
+        unreported = []
     }
 
     /// Records the reply to a ping or write that was sent at `sentAt`.
     package mutating func answered(sentAt: Instant, now: Instant) {
         guard chosenMargin == nil, !isConfirming else { return proved(sentAt: sentAt) }
         let halfTick = Self.halfTick(timeoutMilliseconds: timeoutMilliseconds)
-        if let told = untold.lastIndex(where: { sentAt.milliseconds(since: $0.answeredAt) >= halfTick }) {
-            proved(sentAt: untold[told].sentAt)
-            untold.removeFirst(told + 1)
+        if let reported = unreported.lastIndex(where: { sentAt.milliseconds(since: $0.answeredAt) >= halfTick }) {
+            proved(sentAt: unreported[reported].sentAt)
+            unreported.removeFirst(reported + 1)
         }
-        if untold.count == 2 { untold.removeLast() }
-        untold.append(Untold(sentAt: sentAt, answeredAt: now))
+        if unreported.count == 2 { unreported.removeLast() }
+        unreported.append(UnreportedRequest(sentAt: sentAt, answeredAt: now))
     }
 
     /// Closes the window permanently. Later replies do not reopen it.

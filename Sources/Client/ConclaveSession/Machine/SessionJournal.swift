@@ -3,7 +3,7 @@ import ConclaveCore
 /// Collects a session's lifecycle events for observers. Events are recorded only if ``SessionOptions/tellsEvents`` is
 /// set.
 struct SessionJournal: Sendable {
-    private let isKept: Bool
+    private let isEnabled: Bool
     private var events: [ClientEvent] = []
     /// The session id that is attached to each event.
     var session: SessionID
@@ -14,7 +14,7 @@ struct SessionJournal: Sendable {
     /// The reason why the last connection or connection attempt failed.
     private(set) var lastFailure = ""
 
-    init(isKept: Bool, session: SessionID) { (self.isKept, self.session) = (isKept, session) }
+    init(isEnabled: Bool, session: SessionID) { (self.isEnabled, self.session) = (isEnabled, session) }
 
     mutating func take(holds: Bool) -> [ClientEvent] {
         if holds, exchange(&hasLapsed, with: false) { record(.holdRestored) }
@@ -53,7 +53,7 @@ struct SessionJournal: Sendable {
     }
 
     mutating func record(_ kind: ClientEvent.Kind, _ server: HostAddress? = nil, _ reason: String? = nil) {
-        guard isKept else { return }
+        guard isEnabled else { return }
         let session = session == .none ? nil : session
         events.append(ClientEvent(kind, server: server?.description, session: session, reason: reason))
     }

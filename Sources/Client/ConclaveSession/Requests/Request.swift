@@ -56,7 +56,7 @@ struct SentRequest: Sendable, SequenceNumbered {
         /// The reply goes to the waiting caller.
         case caller
         /// The reply is discarded, because the caller has cancelled or the session sent the request internally.
-        case nobody
+        case discard
         /// This is the sync that precedes a linearizable read. If the sync fails, that read must fail too.
         case nextRead
         /// This is the close request, whose reply ends the session.
@@ -78,7 +78,7 @@ struct SentRequest: Sendable, SequenceNumbered {
     var waiter: RequestID? {
         switch purpose {
         case .caller, .removal: RequestID(rawValue: number)
-        case .nobody, .nextRead, .close: nil
+        case .discard, .nextRead, .close: nil
         }
     }
 

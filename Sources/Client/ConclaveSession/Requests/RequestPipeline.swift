@@ -15,7 +15,7 @@ struct RequestPipeline: Sendable {
     private var queuedBytes = 0
     private var nextRequest: UInt64 = 1
     private var xids = XidCounter()
-    var silentLimit = SilentLimit()
+    var inferredLimit = InferredSizeLimit()
 
     init(_ options: SessionOptions) {
         limits = (options.maximumFrameBytes, options.maximumPendingRequests, options.maximumPendingBytes)
@@ -118,7 +118,7 @@ struct RequestPipeline: Sendable {
 
     /// Cancels a request. Returns `true` if it is in flight, `false` if it was still queued, or `nil` if it is unknown.
     mutating func cancel(_ id: RequestID) -> Bool? {
-        if sent.update(id.rawValue, { if $0.purpose == .caller { $0.purpose = .nobody } }) { return true }
+        if sent.update(id.rawValue, { if $0.purpose == .caller { $0.purpose = .discard } }) { return true }
         var freed = 0
         let wasQueued = queue.update(id.rawValue) { freed = $0.frame.take()?.count ?? 0 }
         queuedBytes -= freed
@@ -135,7 +135,7 @@ struct RequestPipeline: Sendable {
     /// Fails the read that follows a failed sync. The read's reply may be stale, so the caller must not see it.
     mutating func refuseNextRead(_ code: ZooKeeperError.Code, into actions: inout [SessionAction]) {
         guard let read = sent.first, read.purpose == .caller else { return }
-        _ = sent.update(read.number) { $0.purpose = .nobody }
+        _ = sent.update(read.number) { $0.purpose = .discard }
         actions.append(.complete(RequestID(rawValue: read.number), .refused(code)))
     }
 
@@ -154,15 +154,15 @@ struct RequestPipeline: Sendable {
         var longest: SentRequest?
         while let request = sent.popFirst() {
             var reason = reason
-            if suspectsLength, silentLimit.isSuspicious(request.bytes, sentAt: request.sentAt, now: now) {
+            if suspectsLength, inferredLimit.isSuspicious(request.bytes, sentAt: request.sentAt, now: now) {
                 if request.bytes > longest?.bytes ?? 0 { longest = request }
-                reason += " (\(TooLong.perhaps(request.bytes)))"
+                reason += " (\(SizeLimitMessage.connectionLossHint(request.bytes)))"
             }
             let isOverdue = timeoutMilliseconds.map { now.milliseconds(since: request.sentAt) >= $0 } ?? false
             let failure = RequestFailure(isOverdue ? .requestTimeout : .connectionLoss, wasSent: true, reason: reason)
             if let waiter = request.waiter { actions.append(.complete(waiter, .failed(failure))) }
         }
-        if let longest { silentLimit.closed(on: longest.bytes, sentAt: longest.sentAt, now: now) }
+        if let longest { inferredLimit.closed(on: longest.bytes, sentAt: longest.sentAt, now: now) }
     }
 
     mutating func expireQueued(now: Instant, into actions: inout [SessionAction]) {
@@ -203,10 +203,10 @@ struct RequestPipeline: Sendable {
     /// Returns a failure if `length` exceeds the client's size limit or the limit inferred for the servers.
     private func tooLong(_ length: Int, now: Instant) -> RequestFailure? {
         guard length <= limits.frameBytes else {
-            return RequestFailure(tooLong: TooLong.forClient(length, limit: limits.frameBytes))
+            return RequestFailure(tooLong: SizeLimitMessage.forClient(length, limit: limits.frameBytes))
         }
-        guard let limit = silentLimit.refuses(length, now: now) else { return nil }
-        return RequestFailure(tooLong: TooLong.forSilentServer(length, from: limit))
+        guard let limit = inferredLimit.refuses(length, now: now) else { return nil }
+        return RequestFailure(tooLong: SizeLimitMessage.forInferredLimit(length, from: limit))
     }
 
     /// Encodes a request and tracks it as in flight. Returns its size without the length prefix.

@@ -28,10 +28,10 @@ struct PathWatches: Equatable, Sendable {
 
     /// Counts the in-flight requests that will set a watch, by kind. The client must not remove a kind of watch from
     /// the server while such a request is in flight.
-    var coming = Coming()
+    var inFlight = InFlightCounts()
     var armed: Armed = []
 
-    struct Coming: Equatable, Sendable {
+    struct InFlightCounts: Equatable, Sendable {
         var data = 0
         var children = 0
         var persistent = 0
@@ -78,15 +78,15 @@ struct PathWatches: Equatable, Sendable {
     /// The kinds of watch that a registered watcher or an in-flight request needs.
     private var wanted: Armed {
         var wanted: Armed = []
-        if !data.isEmpty || !existence.isEmpty || coming.data > 0 { wanted.insert(.data) }
-        if !children.isEmpty || coming.children > 0 { wanted.insert(.children) }
-        if !persistent.isEmpty || !recursive.isEmpty || coming.persistent > 0 { wanted.insert(.persistent) }
+        if !data.isEmpty || !existence.isEmpty || inFlight.data > 0 { wanted.insert(.data) }
+        if !children.isEmpty || inFlight.children > 0 { wanted.insert(.children) }
+        if !persistent.isEmpty || !recursive.isEmpty || inFlight.persistent > 0 { wanted.insert(.persistent) }
         return wanted
     }
 
     /// Whether a watcher may be waiting for `childrenChanged`, which a recursive watch never reports.
     var mayAwaitChildrenEvent: Bool {
-        !children.isEmpty || !persistent.isEmpty || coming.children > 0 || coming.persistent > 0
+        !children.isEmpty || !persistent.isEmpty || inFlight.children > 0 || inFlight.persistent > 0
     }
 
     /// Whether this entry can be deleted, because no watch on the path is needed or set.

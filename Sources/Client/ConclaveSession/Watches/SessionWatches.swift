@@ -8,7 +8,7 @@ import ConclaveWire
 /// paths include the chroot prefix.
 struct SessionWatches: Sendable {
     private var paths: [NodePath: PathWatches] = [:]
-    private var homes: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
+    private var registrations: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
     /// The number of recursive watchers. While it is zero, dispatching an event skips the lookup of ancestor paths.
     private var recursiveCount = 0
     /// Watchers that end with the connection; see ``SessionMachine/submitOptionalWatch(_:at:now:)``.
@@ -22,7 +22,7 @@ struct SessionWatches: Sendable {
     init(maximumFrameBytes: Int) { chunkBytes = min(WatchChunks.defaultLimitBytes, maximumFrameBytes) }
 
     /// The number of registered watchers.
-    var count: Int { homes.count }
+    var count: Int { registrations.count }
     var isRearming: Bool { !rearming.isEmpty }
 
     mutating func takeID() -> WatcherID {
@@ -34,7 +34,7 @@ struct SessionWatches: Sendable {
 
     /// Records that a request which will set a watch has been sent.
     mutating func expect(_ interest: WatchInterest) {
-        paths[interest.path, default: PathWatches()].coming[interest.kind] += 1
+        paths[interest.path, default: PathWatches()].inFlight[interest.kind] += 1
     }
 
     /// Handles the reply to a request that sets a watch, and registers the watcher if the watch was set.
@@ -49,13 +49,13 @@ struct SessionWatches: Sendable {
         forget(interest)
         guard isWanted else { return }
         paths[interest.path, default: PathWatches()][kind].append(interest.watcher)
-        homes[interest.watcher] = (interest.path, kind)
+        registrations[interest.watcher] = (interest.path, kind)
         if kind == .recursive { recursiveCount += 1 }
     }
 
     private mutating func forget(_ interest: WatchInterest) {
         guard var entry = paths[interest.path] else { return }
-        entry.coming[interest.kind] = max(entry.coming[interest.kind] - 1, 0)
+        entry.inFlight[interest.kind] = max(entry.inFlight[interest.kind] - 1, 0)
         paths[interest.path] = entry.isIdle ? nil : entry
     }
 
@@ -84,21 +84,21 @@ struct SessionWatches: Sendable {
 
     /// Returns the watchers that receive an event, in registration order, and unregisters those that are one-shot.
     mutating func fired(_ kind: WatchEvent.Kind, at path: NodePath) -> [WatcherID] {
-        var told: [WatcherID] = []
+        var recipients: [WatcherID] = []
         if var entry = paths[path] {
             for once in Self.fired(by: kind) {
-                told += entry[once]
-                for watcher in entry[once] { homes[watcher] = nil }
+                recipients += entry[once]
+                for watcher in entry[once] { registrations[watcher] = nil }
                 entry[once] = []
                 entry.armed.remove(PathWatches.Armed(once))
             }
-            told += entry.persistent
+            recipients += entry.persistent
             paths[path] = entry.isIdle ? nil : entry
         }
         if recursiveCount > 0, kind != .childrenChanged {
-            for above in Self.prefixes(of: path) { told += paths[above]?.recursive ?? [] }
+            for above in Self.prefixes(of: path) { recipients += paths[above]?.recursive ?? [] }
         }
-        return told.sorted()
+        return recipients.sorted()
     }
 
     /// Returns the kinds of one-shot watch that an event triggers. Source: ClientProtocol.md, section 14, "watch
@@ -128,11 +128,13 @@ struct SessionWatches: Sendable {
     /// - Returns: the watch to remove from the server, if no other watcher needs it.
     mutating func drop(_ watcher: WatcherID) -> (path: NodePath, removal: WatchRemoval)? {
         if !optional.isEmpty { optional.remove(watcher) }
-        guard let home = homes.removeValue(forKey: watcher), var entry = paths[home.path] else { return nil }
-        entry[home.kind].removeAll { $0 == watcher }
-        if home.kind == .recursive { recursiveCount -= 1 }
-        paths[home.path] = entry
-        return takeUnwanted(at: home.path)
+        guard let registration = registrations.removeValue(forKey: watcher), var entry = paths[registration.path] else {
+            return nil
+        }
+        entry[registration.kind].removeAll { $0 == watcher }
+        if registration.kind == .recursive { recursiveCount -= 1 }
+        paths[registration.path] = entry
+        return takeUnwanted(at: registration.path)
     }
 
     /// Returns the server-side watches on `path` that no watcher needs, and marks them as removed.
@@ -161,15 +163,15 @@ struct SessionWatches: Sendable {
             entry[kind] = []
             entry.armed.remove(PathWatches.Armed(kind))
         }
-        for watcher in gone { homes[watcher] = nil }
+        for watcher in gone { registrations[watcher] = nil }
         paths[path] = entry.isIdle ? nil : entry
         return gone.sorted()
     }
 
     /// Unregisters and returns all watchers.
     mutating func removeAll() -> [WatcherID] {
-        let all = homes.keys.sorted()
-        (paths, homes, recursiveCount, rearming) = ([:], [:], 0, [])
+        let all = registrations.keys.sorted()
+        (paths, registrations, recursiveCount, rearming) = ([:], [:], 0, [])
         return all
     }
 
@@ -181,7 +183,7 @@ struct SessionWatches: Sendable {
         rearming = []
         for index in paths.values.indices {
             paths.values[index].armed = []
-            paths.values[index].coming = PathWatches.Coming()
+            paths.values[index].inFlight = PathWatches.InFlightCounts()
         }
         paths = paths.filter { !$0.value.isIdle }
     }

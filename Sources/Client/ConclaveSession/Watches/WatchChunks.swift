@@ -5,7 +5,7 @@ import ConclaveWire
 struct WatchChunks {
     private let zxid: Zxid
     private let limitBytes: Int
-    private var cut: [SetWatches] = []
+    private var completed: [SetWatches] = []
     private var last: SetWatches
     private var bytes = SetWatches.emptyFrameBytes
 
@@ -29,7 +29,7 @@ struct WatchChunks {
     mutating func add(_ path: NodePath, _ kind: WatcherKind) {
         // Never emit an empty request, even if this path alone exceeds the limit.
         if !last.isEmpty, bytes + path.cost > limitBytes {
-            cut.append(last)
+            completed.append(last)
             last = SetWatches(relativeZxid: zxid)
             bytes = SetWatches.emptyFrameBytes
         }
@@ -38,7 +38,7 @@ struct WatchChunks {
     }
 
     /// The packed requests. The array is empty if no path was added.
-    var requests: [SetWatches] { last.isEmpty ? cut : cut + [last] }
+    var requests: [SetWatches] { last.isEmpty ? completed : completed + [last] }
 }
 
 extension NodePath {

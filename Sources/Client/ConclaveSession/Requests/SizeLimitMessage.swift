@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 
 /// Builds the error messages for oversized requests and replies. They state the actual size and, if known, the limit.
-enum TooLong {
+enum SizeLimitMessage {
     /// Returns the message for a request that exceeds the client's own limit.
     static func forClient(_ bytes: Int, limit: Int) -> String {
         "the request has \(bytes.grouped) bytes, this client sends at most \(limit.grouped) (maximumFrameBytes)"
@@ -20,13 +20,13 @@ enum TooLong {
     }
 
     /// Returns the message for a request that exceeds a limit inferred from servers closing the connection.
-    static func forSilentServer(_ bytes: Int, from limit: Int) -> String {
+    static func forInferredLimit(_ bytes: Int, from limit: Int) -> String {
         "the request has \(bytes.grouped) bytes; the servers close the connection on requests of \(limit.grouped) bytes, "
             + "as Apache ZooKeeper does above its jute.maxbuffer"
     }
 
     /// Returns the hint that is added to a connection loss which a large request may have caused.
-    static func perhaps(_ bytes: Int) -> String {
+    static func connectionLossHint(_ bytes: Int) -> String {
         "a request of \(bytes.grouped) bytes may be longer than the server's jute.maxbuffer"
     }
 

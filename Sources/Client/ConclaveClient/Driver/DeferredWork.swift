@@ -4,7 +4,7 @@ import ConclaveSystem
 
 /// The work that a ``SessionDriver`` collects under its lock and performs after releasing the lock. Only the event loop
 /// uses these arrays, and it reuses them to avoid allocations.
-final class LoopSide {
+final class DeferredWork {
     /// The session machine's actions that have yet to be performed.
     var actions: [SessionAction] = []
     /// The waiting tasks to resume, each with the outcome of its request.

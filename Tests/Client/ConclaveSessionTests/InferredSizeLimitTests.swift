@@ -3,10 +3,10 @@ import ConclaveSession
 import Testing
 
 /// What is learned from servers that close the connection when a request is too long.
-@Suite struct SilentLimitTests {
+@Suite struct InferredSizeLimitTests {
     /// A limit that is told of events, with the time in milliseconds.
     private struct Story {
-        var limit = SilentLimit()
+        var limit = InferredSizeLimit()
         var time: Int64 = 1_000
         var now: Instant { Instant(milliseconds: time) }
 
@@ -110,7 +110,7 @@ import Testing
         for isRefused in [false, false, true] {
             story.close(on: 200_000)
             #expect(story.refuses(200_000) == isRefused)
-            story.limit.serversWereAway()
+            story.limit.connectionAttemptFailed()
         }
     }
 

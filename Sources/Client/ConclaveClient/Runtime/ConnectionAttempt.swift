@@ -4,7 +4,7 @@ import ConclaveTLS
 import ConclaveTransport
 
 /// One attempt to connect to a server, including the TLS handshake if the client uses TLS. It runs on the event loop.
-final class Dial {
+final class ConnectionAttempt {
     enum Outcome {
         case open(Socket, TLSEngine?)
         case failed(String)

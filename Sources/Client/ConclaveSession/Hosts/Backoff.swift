@@ -5,11 +5,11 @@ import ConclaveCore
 /// The first round through all servers has no delay, so that losing one server costs only one attempt. After each
 /// failed round the delay doubles, from 50 ms up to one second. Each delay is drawn at random from the upper half of
 /// its range, so that the clients of a failed server do not all reconnect at the same time.
-package struct BackOff: Equatable, Sendable {
+package struct Backoff: Equatable, Sendable {
     package static let firstMilliseconds: Int64 = 50
     package static let maximumMilliseconds: Int64 = 1_000
     /// A connection that lasted at least this long counts as a success and resets the backoff.
-    package static let soundAfterMilliseconds: Int64 = 1_000
+    package static let stableAfterMilliseconds: Int64 = 1_000
 
     /// Failed attempts since the last success.
     package private(set) var failures = 0
@@ -20,7 +20,7 @@ package struct BackOff: Equatable, Sendable {
 
     /// Records a lost connection that had been open for `lived` milliseconds.
     package mutating func lost(after lived: Int64) {
-        failures = lived >= Self.soundAfterMilliseconds ? 0 : failures + 1
+        failures = lived >= Self.stableAfterMilliseconds ? 0 : failures + 1
     }
 
     /// Returns the delay before the next attempt in milliseconds, or 0 to connect immediately.

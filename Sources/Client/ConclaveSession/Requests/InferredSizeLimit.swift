@@ -20,7 +20,7 @@ import ConclaveCore
 ///   and counts only half.
 ///
 /// A refusal expires after a minute, and the next large request is then sent to the server again.
-package struct SilentLimit: Equatable, Sendable {
+package struct InferredSizeLimit: Equatable, Sendable {
     /// Requests up to this size are never suspected, because `jute.maxbuffer` is not set this low in practice.
     package static let harmlessBytes = 65_536
     /// A server that rejects an oversized request is expected to close the connection within this time.
@@ -33,11 +33,11 @@ package struct SilentLimit: Equatable, Sendable {
         let bytes: Int
         /// The evidence so far. Each closed connection adds 2, or 1 after an outage, and a total of 4 confirms the
         /// limit.
-        var halves = 2
+        var evidence = 2
         var since: Instant
 
         func holds(at now: Instant, periods: Int64 = 1) -> Bool {
-            now < since.advanced(byMilliseconds: periods * SilentLimit.memoryMilliseconds)
+            now < since.advanced(byMilliseconds: periods * InferredSizeLimit.memoryMilliseconds)
         }
     }
 
@@ -45,9 +45,9 @@ package struct SilentLimit: Equatable, Sendable {
     /// The confirmed limit. At the same time, `suspicion` may track a smaller size.
     private var refusal: Suspicion?
     /// Whether a connection attempt has failed since the last call of ``closed(on:sentAt:now:)``.
-    private var wereServersAway = false
+    private var hasSeenOutage = false
     /// The size of the largest request that a server has answered, or ``harmlessBytes`` if that is greater.
-    private var longestTakenBytes = SilentLimit.harmlessBytes
+    private var largestAcceptedBytes = InferredSizeLimit.harmlessBytes
 
     package init() {}
 
@@ -55,27 +55,27 @@ package struct SilentLimit: Equatable, Sendable {
 
     /// Records that a server has answered a request of this size, which disproves any lower limit.
     package mutating func answered(_ bytes: Int) {
-        guard bytes > longestTakenBytes else { return }
-        longestTakenBytes = bytes
+        guard bytes > largestAcceptedBytes else { return }
+        largestAcceptedBytes = bytes
         if let limit = suspicion?.bytes, bytes >= limit { suspicion = nil }
         if let limit = refusal?.bytes, bytes >= limit { refusal = nil }
     }
 
     /// Records a failed connection attempt, which suggests an outage.
-    package mutating func serversWereAway() { wereServersAway = true }
+    package mutating func connectionAttemptFailed() { hasSeenOutage = true }
 
     /// Records that a server has closed the connection.
     ///
     /// - Parameter bytes: the size of the largest unanswered request, which was sent at `sentAt`.
     package mutating func closed(on bytes: Int, sentAt: Instant, now: Instant) {
-        defer { wereServersAway = false }
+        defer { hasSeenOutage = false }
         guard isSuspicious(bytes, sentAt: sentAt, now: now) else { return }
         if let known = refusal, bytes >= known.bytes, known.holds(at: now, periods: 2) {
             refusal?.since = now
         } else if var known = suspicion, bytes >= known.bytes, known.holds(at: now) {
-            known.halves += wereServersAway ? 1 : 2
+            known.evidence += hasSeenOutage ? 1 : 2
             known.since = now
-            if known.halves < 4 { suspicion = known } else { (suspicion, refusal) = (nil, known) }
+            if known.evidence < 4 { suspicion = known } else { (suspicion, refusal) = (nil, known) }
         } else {
             suspicion = Suspicion(bytes: bytes, since: now)
         }
@@ -85,13 +85,13 @@ package struct SilentLimit: Equatable, Sendable {
 
     /// Whether a request of that length may be why the server has closed the connection.
     package func isSuspicious(_ bytes: Int, sentAt: Instant, now: Instant) -> Bool {
-        bytes > longestTakenBytes && now.milliseconds(since: sentAt) <= Self.closingMilliseconds
+        bytes > largestAcceptedBytes && now.milliseconds(since: sentAt) <= Self.closingMilliseconds
     }
 
     /// Returns the inferred limit if a request of this size must be refused, otherwise `nil`.
     @inline(__always)
     package func refuses(_ bytes: Int, now: Instant) -> Int? {
-        bytes > longestTakenBytes ? limit(for: bytes, now: now) : nil
+        bytes > largestAcceptedBytes ? limit(for: bytes, now: now) : nil
     }
 
     private func limit(for bytes: Int, now: Instant) -> Int? {

@@ -81,7 +81,7 @@ public final class EnsembleClient: SessionSource {
                     connectingTo: servers, options: state.options, on: runtime(),
                     isInOutage: state.session?.driver.endedInRecentOutage ?? false, sharedFile: sessionFile)
             } catch {
-                preconditionFailure("connect string and options were good before: \(error)")
+                preconditionFailure("the connect string and options were already validated: \(error)")
             }
             // Only the first session may resume an existing session.
             state.options.resume = nil

@@ -490,7 +490,7 @@ package struct SessionMachine: Sendable {
         }
         guard identity.session == .none || identity.session == response.session else {
             // The client must never switch to a new session without telling the user.
-            let reason = "the server offers another session than \(identity.session)"
+            let reason = "the server returned a session other than \(identity.session)"
             return end(SessionEnd(.expired, reason: reason))
         }
         guard response.readOnly != true || options.allowsReadOnly else {
@@ -651,7 +651,7 @@ package struct SessionMachine: Sendable {
     /// Ends the session because the server rejects unauthenticated clients.
     private mutating func authenticationRequired() {
         let reason =
-            "the server takes no session without authentication: it wants a certificate (options.tls, --tls-cert), "
+            "the server rejects sessions without authentication: it wants a certificate (options.tls, --tls-cert), "
             + "or SASL or a digest (options.credentials, --auth)"
         end(SessionEnd(.authenticationFailed, reason: reason))
     }
@@ -922,7 +922,7 @@ package struct SessionMachine: Sendable {
         if wasEstablished {
             let silence = now.milliseconds(since: keepAlive.lastHeardAt)
             let reason =
-                "no server was reached for \(silence) ms, so that the session must have expired (\(journal.lastFailure))"
+                "no server was reached for \(silence) ms, so the session must have expired (\(journal.lastFailure))"
             end(SessionEnd(.expired, reason: reason))
         } else {
             let limit = options.connectTimeoutMilliseconds

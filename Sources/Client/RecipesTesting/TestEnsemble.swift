@@ -114,7 +114,7 @@ public final class TestEnsemble: Sendable {
     /// - Throws: `.badArguments` for a negative time or more than a hundred years, `.cancelled`.
     public func advance(by duration: Duration) async throws(ZooKeeperError) {
         guard (.zero ... .seconds(100 * 366 * 86_400)).contains(duration) else {
-            throw ZooKeeperError(.badArguments, message: "a clock goes forward, by 100 years at most: not \(duration)")
+            throw ZooKeeperError(.badArguments, message: "the clock can advance by 0 to 100 years, not \(duration)")
         }
         let cutOff = clients.withLock(\.cutOff)
         var expired: [SessionID] = []
@@ -158,7 +158,7 @@ public final class TestEnsemble: Sendable {
         case .followerKilled:
             let leader = try await quorum.untilLeader()
             guard let follower = quorum.running.first(where: { $0 != leader }) else {
-                throw ZooKeeperError(.badArguments, message: "no server follows")
+                throw ZooKeeperError(.badArguments, message: "no follower is running")
             }
             try await quorum.kill(follower)
         case .connectionsCut: try await quorum.cutClients()

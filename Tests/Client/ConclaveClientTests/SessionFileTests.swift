@@ -142,7 +142,7 @@ struct SessionFileTests {
     func otherUser() throws {
         try place.leave(ticket)
         try #require(chown(place.path, 1, 1) == 0)
-        #expect(place.refusal().contains("of this user"))
+        #expect(place.refusal().contains("owned by this user"))
     }
 }
 

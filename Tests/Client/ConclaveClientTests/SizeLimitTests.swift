@@ -29,7 +29,8 @@ import Testing
         let error = try #require(await setting)
         #expect(error.code == .badArguments && error.path == "/a" && !error.isOutcomeUnknown)
         #expect(
-            error.message == "setData: the request has 200,027 bytes, the server takes 100,000 (jute.maxbuffer)")
+            error.message
+                == "setData: the request has 200,027 bytes, but the server's limit is 100,000 (jute.maxbuffer)")
         #expect(try await checking == nil)
         #expect(client.state == .connected)
     }
@@ -155,7 +156,7 @@ import Testing
                     if attempt == 2 { try await client.transaction([.setData("/a", []), .create("/b", large)]) }
                 }
                 #expect(error?.code == .badArguments)
-                #expect(error?.message.contains("bytes, the server takes 100,000 (jute.maxbuffer)") == true)
+                #expect(error?.message.contains("bytes, but the server's limit is 100,000 (jute.maxbuffer)") == true)
             }
             #expect(try await others.count == 100)
             #expect(client.state == .connected && change.event == nil)

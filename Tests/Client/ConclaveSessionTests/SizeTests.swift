@@ -32,7 +32,7 @@ import Testing
             talk.reply(3, .path("/"), to: .sync)
             let actions = talk.actions()
             #expect(actions.first == .complete(before, .reply(.path("/"))))
-            let reason = "the request has \(text) bytes, the server takes 100,000 (jute.maxbuffer)"
+            let reason = "the request has \(text) bytes, but the server's limit is 100,000 (jute.maxbuffer)"
             #expect(Self.reason(actions[1]) == reason)
             #expect(actions.last == .complete(after, .reply(.path("/"))))
             #expect(actions.count == 3)
@@ -45,7 +45,8 @@ import Testing
         talk.establish()
         try talk.submit(Self.set(200_000))
         talk.refuse(1, SizeRefusal(bytes: 250_000, limit: 220_000))
-        let reason = "the transaction would have 250,000 bytes, the servers take 220,000 (jute.maxbuffer.extrasize)"
+        let reason =
+            "the transaction would have 250,000 bytes, but the servers' limit is 220,000 (jute.maxbuffer.extrasize)"
         #expect(Self.reason(talk.actions().first) == reason)
     }
 
@@ -87,7 +88,7 @@ import Testing
             bytes.removeFirst(min(pieceBytes, bytes.count))
         }
         let actions = talk.actions()
-        let reason = "the answer has 2,088 bytes, this client takes at most 1,000 (maximumAnswerBytes)"
+        let reason = "the answer has 2,088 bytes, this client accepts at most 1,000 (maximumAnswerBytes)"
         #expect(Self.reason(actions.first) == reason)
         #expect(actions.dropFirst() == [.complete(next, .reply(.path("/")))])
     }
@@ -132,7 +133,7 @@ import Testing
         let credential = SessionCredential(scheme: "x", secret: [UInt8](repeating: 1, count: 2_000))
         _ = try talk.machine.authenticate(credential, now: talk.now)
         talk.refuse(ReservedXid.auth, SizeRefusal(bytes: 2_021, limit: 1_024))
-        let reason = "the request has 2,021 bytes, the server takes 1,024 (jute.maxbuffer)"
+        let reason = "the request has 2,021 bytes, but the server's limit is 1,024 (jute.maxbuffer)"
         #expect(Self.reason(talk.actions().first) == reason)
         #expect(talk.machine.end == SessionEnd(.authenticationFailed, reason: reason))
     }

@@ -17,7 +17,7 @@ extension Span<UInt8> {
     /// Loads the eight bytes at `index` as a little-endian integer.
     @inline(__always)
     func word(at index: Int) -> UInt64 {
-        precondition(index >= 0 && index <= count &- 8, "a word outside of its bytes")
+        precondition(index >= 0 && index <= count &- 8, "the word is out of bounds")
         // SAFETY: The precondition has checked the bounds, and every bit pattern is a valid `UInt64`.
         return UInt64(littleEndian: unsafe bytes.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self))
     }

@@ -23,7 +23,7 @@ package struct RingBuffer<Element>: Sequence {
     @inlinable
     package subscript(offset: Int) -> Element {
         @inline(__always) _read {
-            precondition(offset >= 0 && offset < count, "an element outside of its queue")
+            precondition(offset >= 0 && offset < count, "the offset is out of bounds")
             // The unwrap cannot fail, because the `count` slots starting at `head` are all filled.
             yield slots[(head &+ offset) & (slots.count &- 1)]!
         }

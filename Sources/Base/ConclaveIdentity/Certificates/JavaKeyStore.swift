@@ -12,7 +12,7 @@ package struct JavaKeyStore {
     package static let magic: [UInt8] = [0xFE, 0xED, 0xFE, 0xED]
     package static let wrongPassword = SecurityError("the password does not open it")
     package static let otherKeyPassword = SecurityError(
-        "the store opens, but its key has another password; keytool -keypasswd gives it that of the store")
+        "the store opens, but its key has another password; use keytool -keypasswd to make them equal")
 
     /// A private key with its certificates.
     package struct Entry {

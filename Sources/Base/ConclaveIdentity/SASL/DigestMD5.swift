@@ -60,7 +60,9 @@ package struct DigestMD5: Sendable {
             fields["digest-uri"]?.lowercased() == uri, fields["qop", default: "auth"] == "auth",
             fields["charset", default: "utf-8"] == "utf-8"
         else { throw SecurityError("the response does not answer the challenge") }
-        guard fields["authzid", default: user] == user else { throw SecurityError("nobody may act for another user") }
+        guard fields["authzid", default: user] == user else {
+            throw SecurityError("acting for another user is not allowed")
+        }
         for password in logins.passwords(of: user.utf8) {
             // Try both encodings. Java follows the RFC and hashes Latin-1 where possible, whereas kazoo always hashes
             // UTF-8.

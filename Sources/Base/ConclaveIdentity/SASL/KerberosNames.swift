@@ -36,7 +36,7 @@ package struct KerberosNames: Sendable {
         guard halves.count == 2, parts.count <= 2, !principal.contains("\\"),
             let short = rules.lazy.compactMap({ Self.apply($0, [halves[1]] + parts, defaultRealm) }).first,
             !short.isEmpty, !short.contains(where: "/@".contains)
-        else { throw SecurityError("no rule of security.auth_to_local makes a plain name of \(principal)") }
+        else { throw SecurityError("no rule of security.auth_to_local produces a short name for \(principal)") }
         return short + (removesHost || parts.count == 1 ? "" : "/\(parts[1])") + (removesRealm ? "" : "@\(halves[1])")
     }
 

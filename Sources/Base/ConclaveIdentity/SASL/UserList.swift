@@ -22,7 +22,7 @@ package struct UserList: Sendable {
             let parts = line.dropFirst(line.first == "+" ? 1 : 0).split(separator: ":", maxSplits: 1)
             guard parts.count == 2 else { throw SecurityError("\(place): must look like NAME:PASSWORD") }
             if [parts[0].last, parts[1].first, parts[1].last].contains(where: { $0?.isWhitespace == true }) {
-                warnings.append("\(place): a blank at the colon or at the end counts as part of name or password")
+                warnings.append("\(place): a blank at the colon or line end is part of the name or password")
             }
             let login = Login(user: String(parts[0]), password: String(parts[1]))
             guard line.first != "+" else {

@@ -57,7 +57,7 @@ extension ByteWriter {
     fileprivate mutating func writeMulti(_ operations: [ClientRequest]) {
         for operation in operations {
             switch operation {
-            case .multi, .multiRead: preconditionFailure("a multi holds a multi")
+            case .multi, .multiRead: preconditionFailure("a multi cannot contain another multi")
             default: break
             }
             MultiHeader(type: operation.operation, isDone: false, error: MultiHeader.noError).encode(into: &self)

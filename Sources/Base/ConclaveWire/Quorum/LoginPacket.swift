@@ -39,7 +39,7 @@ package struct LoginPacket: Equatable, Sendable {
         var reader = ByteReader(bytes)
         try reader.skip(magic.count)
         guard bytes.starts(with: magic), let status = Status(rawValue: try reader.readInt32()) else {
-            throw .invalid("a packet of SASL")
+            throw .invalid("SASL packet")
         }
         let length = try reader.readInt32()
         guard length >= -1, length <= maximumTokenBytes else { throw .badLength(length) }

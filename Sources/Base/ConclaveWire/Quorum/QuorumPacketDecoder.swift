@@ -215,7 +215,7 @@ package enum QuorumPacketError: Error, Equatable, Sendable {
 extension QuorumPacketError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .unknownKind(let number): "\(number) is no kind of quorum packet"
+        case .unknownKind(let number): "\(number) is not a known quorum packet type"
         case .badLength(let length): "a quorum packet of \(length) bytes is not accepted"
         case .badIdentities: "the identities of a quorum packet cannot be read"
         }

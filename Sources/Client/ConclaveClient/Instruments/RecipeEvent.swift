@@ -79,7 +79,7 @@ extension RecipeEvent: CustomStringConvertible {
             case .lost: "lost\(after)"
             case .failed: "failed\(after) in"
             case .skipped: "skipped due times of"
-            case .differs: "has another timetable than"
+            case .differs: "has a different timetable from"
             default: kind.rawValue
             }
         let token = token.map { ", token \($0)" } ?? ""

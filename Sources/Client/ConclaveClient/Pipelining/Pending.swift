@@ -86,7 +86,7 @@ final class PipelinedCall: Sendable {
         // Cancel the request before its watch is released, or the reply would register a watcher with no owner.
         if arms, let id, outcome.value == nil { driver.cancel([id]) }
         guard isInstrumented else { return }
-        let abandoned = RequestFailure(.cancelled, wasSent: true, reason: "nobody has waited for the answer")
+        let abandoned = RequestFailure(.cancelled, wasSent: true, reason: "the caller did not wait for the reply")
         end(driver.error(outcome.value ?? .failed(abandoned), attempted, path) { _ in nil })
     }
 

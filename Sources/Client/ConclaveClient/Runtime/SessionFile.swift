@@ -81,7 +81,7 @@ package final class SessionFile: Sendable {
         } catch {
             switch error {
             case .inUse: throw problem(path, "is locked by a client that is still alive, in this process or another")
-            case .notOwn: throw problem(path, "must be a regular file of this user, and no symbolic link")
+            case .notOwn: throw problem(path, "must be a regular file owned by this user, not a symbolic link")
             case .system(let error): throw problem(path, "cannot be used: \(error)")
             }
         }

@@ -197,10 +197,10 @@ extension ZooKeeperClient {
         }
 
         private func login() throws(ZooKeeperError) -> Login? {
-            guard credentials.count(where: \.isLogin) <= 1 else { throw Self.problem("more than one login by SASL") }
+            guard credentials.count(where: \.isLogin) <= 1 else { throw Self.problem("more than one SASL login") }
             guard let secret = credentials.first(where: { $0.scheme == "sasl" })?.secret else { return nil }
             guard let colon = secret.firstIndex(of: UInt8(ascii: ":")) else {
-                throw Self.problem("a login by SASL must look like USER:PASSWORD")
+                throw Self.problem("a SASL login must look like USER:PASSWORD")
             }
             return Login(
                 user: String(decoding: secret[..<colon], as: UTF8.self),

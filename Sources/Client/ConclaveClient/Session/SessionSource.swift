@@ -35,7 +35,7 @@ extension SessionSource {
     ///
     /// - Throws: the error that ended the session, if a new session would not help or the source has no other session.
     package func successor(ofEnded client: ZooKeeperClient) throws(ZooKeeperError) -> ZooKeeperClient {
-        try successor(of: client, after: client.driver.overError(attempted: "go on", path: nil))
+        try successor(of: client, after: client.driver.overError(attempted: "reconnect", path: nil))
     }
 
     /// Returns the session that replaces `client`, or `nil` if `client` is still alive or cannot be replaced.

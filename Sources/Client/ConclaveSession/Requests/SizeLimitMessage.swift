@@ -15,8 +15,8 @@ enum SizeLimitMessage {
     static func forServer(_ refusal: SizeRefusal, sentBytes: Int) -> String {
         let (length, limit) = (refusal.bytes.grouped, refusal.limit.grouped)
         return refusal.bytes == sentBytes
-            ? "the request has \(length) bytes, the server takes \(limit) (jute.maxbuffer)"
-            : "the transaction would have \(length) bytes, the servers take \(limit) (jute.maxbuffer.extrasize)"
+            ? "the request has \(length) bytes, but the server's limit is \(limit) (jute.maxbuffer)"
+            : "the transaction would have \(length) bytes, but the servers' limit is \(limit) (jute.maxbuffer.extrasize)"
     }
 
     /// Returns the message for a request that exceeds a limit inferred from servers closing the connection.
@@ -31,6 +31,6 @@ enum SizeLimitMessage {
     }
 
     static func answer(_ bytes: Int, limit: Int) -> String {
-        "the answer has \(bytes.grouped) bytes, this client takes at most \(limit.grouped) (maximumAnswerBytes)"
+        "the answer has \(bytes.grouped) bytes, this client accepts at most \(limit.grouped) (maximumAnswerBytes)"
     }
 }

@@ -1,4 +1,4 @@
-/// What stands before the sequence number in the name of a contender: Curator's words, and kazoo's.
+/// The markers that precede the sequence number in a contender's node name, as Curator and kazoo write them.
 ///
 /// They are static strings because a waiting client compares them with every name in its queue.
 package enum ContenderMarks {
@@ -15,19 +15,20 @@ package enum ContenderMarks {
     package static let idPrefix: UInt64 = 0xC0C1A7
     private static let markedNamePrefix = "_c_" + String(idPrefix, radix: 16)
 
-    /// Whether a node is known to be Conclave's. Without the mark it is Curator's, or from an earlier release.
+    /// Returns whether a node's name carries ``idPrefix``, which shows that Conclave created the node. A node without
+    /// the prefix comes from Curator or from an earlier release.
     package static func hasMarkedID(_ name: some Sequence<UInt8>) -> Bool { name.starts(with: markedNamePrefix.utf8) }
 
-    /// The only node of a lock without a queue. It has no number.
+    /// The name of the single node of a first-come lock, which has no queue and therefore no sequence number.
     package static let firstComeName = "lock"
 
-    /// Written over the data of a holder's node, it asks for a release. Source: Curator's `Revoker`.
+    /// The data that a client writes into a holder's node to ask the holder to release. Source: Curator's `Revoker`.
     package static let revocation = Array("__REVOKE__".utf8)
 
-    /// Follows `_c_<uuid>` in the name of the marker of a lock delay.
+    /// The text that follows `_c_<uuid>` in the name of a lock-delay marker node.
     package static let held = "-held-"
 
-    /// Whether the children of a lock have such a marker without its contender.
+    /// Returns whether a lock's children include a lock-delay marker whose contender node no longer exists.
     package static func hasLockDelay(among names: [ArraySlice<UInt8>]) -> Bool {
         let idBytes = 39
         guard let marker = names.first(where: { $0.dropFirst(idBytes).starts(with: held.utf8) }) else { return false }

@@ -23,14 +23,15 @@ package enum CuratorEnvelope {
         return bytes
     }
 
-    /// Where the first item lies in data that may be cut; `nil` if it does not begin as an envelope.
+    /// Returns the byte range of the first item, or `nil` if `bytes` does not start like an envelope. The input may be
+    /// truncated.
     package static func firstItem(in bytes: [UInt8]) -> Range<Int>? {
         let start = version.count + 5
         guard bytes.count > start, bytes.starts(with: version + [item]) else { return nil }
         return start..<min(bytes.count, start + bytes[(start - 4)..<start].reduce(0) { $0 << 8 | Int($1) })
     }
 
-    /// The items inside; `nil` if this is no whole envelope.
+    /// Returns the items in an envelope, or `nil` if `bytes` is not exactly one complete envelope.
     package static func open(_ bytes: [UInt8]) -> [[UInt8]]? {
         guard bytes.starts(with: version) else { return nil }
         var rest = bytes[version.count...]

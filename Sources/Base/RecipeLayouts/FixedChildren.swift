@@ -4,7 +4,7 @@ import ConclaveCore
 package protocol FixedChildren: RawRepresentable<String>, CaseIterable, Sendable {}
 
 extension FixedChildren {
-    /// A slash and the name.
+    /// The child's name with a leading slash, for appending to the recipe's path.
     package var suffix: String { "/" + rawValue }
 
     package func path(below parent: String) -> String { NodePath.text(of: rawValue, below: parent) }
@@ -13,7 +13,7 @@ extension FixedChildren {
 
     package func isName(_ name: ArraySlice<UInt8>) -> Bool { name.elementsEqual(rawValue.utf8) }
 
-    /// Whether a node has children, and only those of this recipe.
+    /// Returns whether `children` is not empty and contains only this recipe's fixed names.
     package static func covers(_ children: [String]) -> Bool {
         !children.isEmpty && children.allSatisfy { Self(rawValue: $0) != nil }
     }
@@ -27,7 +27,8 @@ package enum PartitionerChild: String, FixedChildren { case members, assigner, a
 package enum ScheduleChild: String, FixedChildren { case state, control, schedulers }
 package enum SemaphoreChild: String, FixedChildren { case locks, leases }
 package enum WorkerSlotsChild: String, FixedChildren { case slots, queue }
-/// kazoo's `LockingQueue`: the items, and a claim of the same name for each one that is taken.
+/// The children of kazoo's `LockingQueue`. `entries` holds the items, and `taken` holds a claim node, named after its
+/// item, for each item that a consumer has taken.
 package enum LockingQueueChild: String, FixedChildren { case entries, taken }
-/// These lie beside the queue, below the node with ``QueueMarks/stateSuffix``.
+/// A queue's bookkeeping nodes. Their parent is a sibling of the queue, whose name ends in ``QueueMarks/stateSuffix``.
 package enum QueueStateChild: String, FixedChildren { case claims, marks, takers, putters }

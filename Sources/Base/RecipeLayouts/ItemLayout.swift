@@ -1,4 +1,4 @@
-/// How a library names the node of a new item, and what the node contains.
+/// The convention by which a library names the node of a new queue item and encodes its data.
 package enum ItemLayout: String, CaseIterable, Sendable {
     case zooKeeper = "zookeeper"
     case curator, kazoo
@@ -6,13 +6,14 @@ package enum ItemLayout: String, CaseIterable, Sendable {
     /// The priority that kazoo gives an item by default.
     package static let kazooPriority: Int32 = 100
 
-    /// `nil` if the name is no item's.
+    /// Detects the layout from an item's node name. Returns `nil` if the name does not belong to a queue item.
     package init?(of name: ArraySlice<UInt8>) {
         guard let layout = Self.allCases.first(where: { name.starts(with: $0.mark.utf8) }) else { return nil }
         self = layout
     }
 
-    /// What stands before the number that the server appends; `nil` if the layout cannot express the place.
+    /// Returns the node name to which the server appends the sequence number, or `nil` if this layout cannot encode the
+    /// given priority or due time.
     package func prefix(for place: ItemPlace) -> String? {
         switch (self, place) {
         case (.zooKeeper, .atTheEnd), (.curator, .atTheEnd): mark
@@ -27,7 +28,7 @@ package enum ItemLayout: String, CaseIterable, Sendable {
         }
     }
 
-    /// An item as a node's data.
+    /// Encodes an item as the data of its node.
     package func data(for item: [UInt8]) -> [UInt8] { self == .curator ? CuratorEnvelope.seal([item]) : item }
 
     private var mark: String {
@@ -38,7 +39,7 @@ package enum ItemLayout: String, CaseIterable, Sendable {
         }
     }
 
-    /// Java's `%08X`: upper case, at least eight digits.
+    /// Formats a number like Java's `%08X`: upper case, with at least eight digits.
     private static func hex(_ value: UInt64) -> String { padded(String(value, radix: 16, uppercase: true), to: 8) }
 
     private static func padded(_ digits: String, to width: Int) -> String {

@@ -1,16 +1,17 @@
-/// The place of an item in the order in which consumers take them, as far as its name tells.
+/// A sort key, parsed from a queue item's node name, that orders items as consumers take them.
 package struct ItemRank: Comparable, Sendable {
     private let place: ItemPlace
     private let number: Int
 
-    /// `nil` if the name is no item's.
+    /// Returns `nil` if the name does not belong to a queue item.
     package init?(_ name: ArraySlice<UInt8>) {
         guard QueueMarks.beginsAsItem(name), let parts = SequentialName(name) else { return nil }
-        // Curator's `DistributedIdQueue` has ids in its names.
+        // Curator's `DistributedIdQueue` puts an id into the name, which `place` cannot parse. Treat such items as
+        // FIFO.
         (place, number) = (QueueMarks.place(parts.prefix) ?? .atTheEnd, parts.number)
     }
 
-    /// Milliseconds since 1970.
+    /// The due time of a delayed item, in milliseconds since 1970.
     package var due: Int64? { if case .due(let milliseconds) = place { milliseconds } else { nil } }
     package var priority: Int32? { if case .priority(let priority) = place { priority } else { nil } }
 

@@ -2,12 +2,12 @@ import ConclaveCore
 
 /// The names of a queue's nodes.
 package enum QueueMarks {
-    /// How the name of an item begins in each library.
+    /// The prefix of an item's node name in each library.
     package static let zooKeeper = "qn-"
     package static let curator = "queue-"
     package static let kazoo = "entry-"
 
-    /// Appended to the path of a queue: the parent of its bookkeeping, and its dead letters.
+    /// The suffixes that turn a queue's path into the paths of its bookkeeping node and its dead-letter queue.
     package static let stateSuffix = "-state"
     package static let deadSuffix = "-dead"
 
@@ -15,18 +15,19 @@ package enum QueueMarks {
         name.starts(with: zooKeeper.utf8) || name.starts(with: curator.utf8) || name.starts(with: kazoo.utf8)
     }
 
-    /// Whether clients of a queue wait below this path, with nodes like those of a lock.
+    /// Returns whether `path` is where a queue's blocked consumers or producers wait. Their nodes look like lock
+    /// contenders.
     package static func isWaitingLine(_ path: NodePath) -> Bool {
         path.parent?.name.suffix(stateSuffix.utf8.count).elementsEqual(stateSuffix.utf8) == true
             && (QueueStateChild.takers.isName(path.name) || QueueStateChild.putters.isName(path.name))
     }
 
-    /// The identity in the data of a claim. It follows the id of the attempt and a blank.
+    /// Returns the consumer's identity from a claim's data, which has the form `<attempt id> <identity>`.
     package static func consumer(inClaim data: [UInt8]) -> ArraySlice<UInt8> {
         data.drop { $0 != UInt8(ascii: " ") }.dropFirst()
     }
 
-    /// Reads what stands before the sequence number; `nil` if the node is no item.
+    /// Parses the part of an item's name before the sequence number. Returns `nil` if that part has no known format.
     package static func place(_ prefix: ArraySlice<UInt8>) -> ItemPlace? {
         if prefix.elementsEqual(zooKeeper.utf8) { return .atTheEnd }
         if prefix.starts(with: kazoo.utf8) {
@@ -65,11 +66,11 @@ package enum QueueMarks {
     }
 }
 
-/// Where an item goes.
+/// The position at which an item is inserted into a queue.
 package enum ItemPlace: Hashable, Sendable {
     case atTheEnd
-    /// Lower ones first.
+    /// Items with lower priority values are taken first.
     case priority(Int32)
-    /// Not before this moment, in milliseconds since 1970.
+    /// The item cannot be taken before this time, in milliseconds since 1970.
     case due(milliseconds: Int64)
 }

@@ -1,19 +1,20 @@
-/// The recipes that nodes reveal, in the layouts of Conclave, Curator and kazoo. Console and metrics use the raw values.
+/// The kinds of recipe that can be recognised from their nodes, in the layouts of Conclave, Curator and kazoo. The
+/// console and the metrics print the raw values.
 package enum RecipeKind: String, CaseIterable, Sendable {
     case lock, election, semaphore, queue, configuration, progress
     case schedule, once, agreement, partitioner, commands, service, group, barrier, latch, counter, ids
     case doubleBarrier = "double-barrier"
     case workerIDs = "worker-ids"
     case configurationSet = "configuration-set"
-    /// A plain value or a closed gate, which nothing reveals.
+    /// A plain value or a closed gate. Both look like ordinary nodes, so they are never detected automatically.
     case value
 
-    /// A child with a fixed name.
+    /// The evidence that one fixed-name child, such as a semaphore's `leases`, gives about its parent's recipe.
     package struct Part {
         fileprivate let data: [UInt8]
         fileprivate let revealed: RecipeKind?
 
-        /// - Parameter revealed: what its own children reveal.
+        /// - Parameter revealed: The recipe that the children of this part indicate, if any.
         package init(data: [UInt8], revealed: RecipeKind?) { (self.data, self.revealed) = (data, revealed) }
     }
 
@@ -34,14 +35,14 @@ package enum RecipeKind: String, CaseIterable, Sendable {
         return owners
     }()
 
-    /// Those that have holders and waiters.
+    /// The kinds of recipe that have holders and waiters.
     package static let contended: [RecipeKind] = [.lock, .election, .semaphore, .queue]
 
-    /// The recipe that a node belongs to.
+    /// Recognises a recipe from a single child node, such as a lock contender or a queue item.
     ///
     /// - Parameters:
-    ///   - parent: the name of its parent.
-    ///   - data: reads at least ``RecipeMarks/progressBytes`` of it.
+    ///   - parent: The name of the child's parent.
+    ///   - data: Returns at least the first ``RecipeMarks/progressBytes`` bytes of the child's data.
     package init?(child: ArraySlice<UInt8>, of parent: ArraySlice<UInt8>, isEphemeral: Bool, data: () -> [UInt8]) {
         if let kind = SequentialName(child).flatMap({ Self.kind(of: $0, in: parent, isEphemeral: isEphemeral) }) {
             self = kind
@@ -58,7 +59,8 @@ package enum RecipeKind: String, CaseIterable, Sendable {
         }
     }
 
-    /// The recipe that has a child of this name. The names are common words, so see ``isConfirmed(by:)``.
+    /// Finds the recipe that has a fixed child called `name`. These names are common words, so check the result with
+    /// ``isConfirmed(by:)``.
     package init?(withPart name: ArraySlice<UInt8>) {
         guard let kind = Self.owners[name] else { return nil }
         self = kind
@@ -90,7 +92,8 @@ package enum RecipeKind: String, CaseIterable, Sendable {
         }
     }
 
-    /// Whether the children of a node are enough for this recipe. Empty containers go, so few parts are always there.
+    /// Returns whether a node's fixed-name children, which `find` looks up, are enough evidence for this recipe. The
+    /// server deletes empty containers, so a recipe in use may lack most of its parts.
     package func isConfirmed(by find: @escaping (String) -> Part?) -> Bool {
         func part(_ child: some FixedChildren) -> Part? { find(child.rawValue) }
         func count<Child: FixedChildren>(_: Child.Type) -> Int { Child.allCases.count { part($0) != nil } }
@@ -120,7 +123,7 @@ package enum RecipeKind: String, CaseIterable, Sendable {
         }
     }
 
-    /// Whether the children of a part with this name have children that belong to the recipe too.
+    /// Returns whether the recipe's nodes extend two levels below the fixed child called `part`.
     package static func hasFolders(in part: ArraySlice<UInt8>) -> Bool {
         owners[part] == .agreement || PartitionerChild.shares.isName(part) || CommandChannelChild.commands.isName(part)
     }

@@ -1,10 +1,11 @@
 /// The names and data by which a recipe without fixed children is recognised.
 package enum RecipeMarks {
-    /// The persistent child that keeps a container with a recipe's state from being removed. It sorts behind all contenders in
-    /// Curator's order, and ends in no number.
+    /// The name of the pin, a persistent child that stops the server from deleting a container that holds a recipe's
+    /// state. The name sorts after all contenders in Curator's order, and has no sequence number.
     package static let pinName = "_pin"
 
-    /// The data of a node whose sequence numbers are ids. Neither 4 bytes nor 8, so that no release takes it for a counter.
+    /// The data that marks a node whose sequence numbers serve as ids. It is neither 4 nor 8 bytes long, so that no
+    /// version of Conclave mistakes the node for a counter.
     package static let sequentialIDs = Array("sequential ids".utf8)
 
     /// The child that opens a double barrier.
@@ -13,7 +14,7 @@ package enum RecipeMarks {
     /// How much of a node's data ``isProgressReport(_:)`` needs.
     package static let progressBytes = 48
 
-    /// Whether data begins as a worker's report does: JSON with sorted keys.
+    /// Returns whether `data` starts like a worker's progress report, which is JSON with sorted keys.
     package static func isProgressReport(_ data: [UInt8]) -> Bool {
         data.starts(with: #"{"done":"#.utf8) && data.drop { $0 != UInt8(ascii: ",") }.starts(with: #","state":"#.utf8)
     }
@@ -23,44 +24,46 @@ package enum RecipeMarks {
         data.first == UInt8(ascii: "{") && data.firstRange(of: #""serviceType""#.utf8) != nil
     }
 
-    /// The data of ``readyName`` after a member was lost.
+    /// The data of a double barrier's ``readyName`` node after the barrier has lost a member.
     package static let broken = Array("broken".utf8)
 
-    /// The data by which a user declares a lock's path an election, for libraries whose elections are locks.
+    /// The data that a user can write to a lock's path to have it shown as an election. Some libraries use the same
+    /// nodes for both.
     package static let election = Array("election".utf8)
 
-    /// The report with the sums of a progress board's removed workers.
+    /// The name of the node in which a progress board keeps the totals of the workers that were removed from it.
     package static let tallyName = ".removed-workers"
 
-    /// How the names of the members of kazoo's `Party` end. Their identity is their data.
+    /// The suffix of member nodes in kazoo's `Party`. The data of such a node is the member's identity.
     package static let party = "__party__"
 
     package static func isPartyMember(_ name: ArraySlice<UInt8>) -> Bool {
         name.suffix(party.utf8.count).elementsEqual(party.utf8)
     }
 
-    /// The digits in `<number>_<uuid>`.
+    /// Returns the worker id from a node name of the form `<number>_<uuid>`.
     package static func workerID(in name: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         name.prefix { $0 != UInt8(ascii: "_") }
     }
 
-    /// A big-endian number of 4 or 8 bytes, if its first byte is one with which no text begins.
+    /// Decodes a counter, which is a big-endian number of 4 or 8 bytes. Returns `nil` unless the first byte is 0x00 or
+    /// 0xFF, so that a short text is not mistaken for a number.
     package static func counter(_ data: [UInt8]) -> Int64? {
         guard data.count == 8 || data.count == 4, data[0] == 0 || data[0] == 0xFF else { return nil }
         return data.reduce(data[0] == 0 ? 0 : -1) { $0 << 8 | Int64($1) }
     }
 
-    /// How many must come to a barrier or a latch: the first line of its data.
+    /// Returns the number of members that a barrier or latch waits for, which is the first line of its node's data.
     package static func barrierCount(_ data: [UInt8]) -> Int? {
         Int(String(decoding: data.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)).flatMap { $0 >= 1 ? $0 : nil }
     }
 
-    /// Whether data of this length can make a node without children a recipe.
+    /// Returns whether a childless node with this much data could be a counter or a generator of sequential ids.
     package static func mayMarkLeaf(dataBytes: Int) -> Bool {
         dataBytes == 4 || dataBytes == 8 || dataBytes == sequentialIDs.count
     }
 
-    /// Whether a name ends in a UUID, with or without hyphens, as those of barriers' members do.
+    /// Returns whether a name ends in a UUID, with or without hyphens. The node names of barrier members do.
     package static func endsInRandomID(_ name: ArraySlice<UInt8>) -> Bool {
         let isHex = { (byte: UInt8) in "0123456789abcdef".utf8.contains(byte) }
         return name.count >= 32

@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// What an observer reads from the data of recipes' nodes. Times are milliseconds since 1970. Each initialiser returns `nil`
-/// for other data. Source: NodeLayouts.md.
+/// Read-only decoders for the data in recipes' nodes, for use in monitoring. Times are milliseconds since 1970. Each
+/// initialiser returns `nil` if the data has a different format. Source: NodeLayouts.md.
 package enum RecipeRecords {
-    /// A schedule's node `state`.
+    /// The contents of a schedule's `state` node.
     package struct Schedule {
-        /// One run, or due times that were skipped.
+        /// An entry in the schedule's history, which records either one run or skipped due times.
         package struct Run {
             package let due, started, ended: Int64?
             package let outcome, identity, reason: String
@@ -14,7 +14,7 @@ package enum RecipeRecords {
 
         package let timetable: String
         package let next: Int64?
-        /// The newest first.
+        /// The recorded runs, newest first.
         package let runs: [Run]
 
         package init?(_ data: [UInt8], written: Int64) {
@@ -31,7 +31,7 @@ package enum RecipeRecords {
         }
     }
 
-    /// A schedule's node `control`.
+    /// The contents of a schedule's `control` node, which records pauses and requests for an extra run.
     package struct Control {
         package let pausedSince, requested: Int64?
 
@@ -44,7 +44,7 @@ package enum RecipeRecords {
         }
     }
 
-    /// A change of an agreement.
+    /// A change that was proposed to the participants of an agreement (a two-phase commit).
     package struct Change {
         package let phase, reason: String
         package let participants: [String]
@@ -83,7 +83,8 @@ package enum RecipeRecords {
         }
     }
 
-    /// What a subscriber says of a configuration: `<version> <zxid in hexadecimal> applied`, or `… refused <reason>`.
+    /// A subscriber's response to a configuration version: `<version> <zxid in hexadecimal> applied`, or `… refused
+    /// <reason>`.
     package struct Acknowledgement {
         package let version: Int32
         package let zxid: Zxid
@@ -99,13 +100,14 @@ package enum RecipeRecords {
         }
     }
 
-    /// The numbers of the last commands that a client of a channel has applied and started; -1 for none.
+    /// Decodes the sequence numbers of the last commands that a command channel's client has applied and started. A
+    /// number is -1 if there is no such command.
     package static func commandProgress(_ data: [UInt8]) -> (applied: Int64, started: Int64)? {
         guard let json = RecordReader.read(data), let applied = json["applied"].asInteger else { return nil }
         return (applied, json["started"].asInteger ?? applied)
     }
 
-    /// Who should have which share of a partitioner.
+    /// Decodes a partitioner's assignment, which maps each share of the work to the member that should own it.
     package static func assignment(_ data: [UInt8]) -> [(share: String, member: String)]? {
         RecordReader.read(data)?["owners"].asObject.map { ($0.key, $0.value.asString ?? "") }
     }

@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// Reads the JSON in recipes' nodes where there is no Foundation. Linear in the bytes.
+/// A small JSON parser for the data in recipes' nodes, because this module does not use Foundation. It runs in linear
+/// time.
 struct RecordReader {
     private static let depthLimit = 16
     private static let escapes: [Unicode.Scalar: UInt16] = [
@@ -9,7 +10,7 @@ struct RecordReader {
 
     private var rest: ArraySlice<UInt8>
 
-    /// `nil` if the bytes are not one whole value.
+    /// Parses `bytes`. Returns `nil` unless they contain exactly one complete JSON value.
     static func read(_ bytes: [UInt8]) -> JSON? {
         var reader = RecordReader(rest: bytes[...])
         let value = reader.value(depth: 0)
@@ -40,7 +41,7 @@ struct RecordReader {
         return Int64(word).map(JSON.integer) ?? Double(word).map(JSON.number)
     }
 
-    /// Those of an array have empty keys.
+    /// Parses the members of an object or array up to the closing bracket. Array elements get empty keys.
     private mutating func members(until end: Unicode.Scalar, depth: Int) -> [(key: String, value: JSON)]? {
         var members: [(key: String, value: JSON)] = []
         if take(end) { return members }
@@ -56,7 +57,7 @@ struct RecordReader {
         return take(end) ? members : nil
     }
 
-    /// From behind the opening quote.
+    /// Parses a string whose opening quote has already been consumed.
     private mutating func string() -> String? {
         var units: [UInt16] = []
         while true {

@@ -1,13 +1,13 @@
-/// The name of a node that stands for a version: ten digits, so that names sort as versions do.
+/// The node name for a configuration version. It is padded to ten digits, so that names sort in version order.
 package struct VersionName: Hashable, Sendable {
-    /// The most versions that are kept.
+    /// The maximum number of versions that a configuration's history keeps.
     package static let historyLimit = 10_000
 
     package let version: Int32
 
     package init(_ version: Int32) { self.version = version }
 
-    /// Reads a name; `nil` if it stands for no version.
+    /// Parses a node name. Returns `nil` if it is not a ten-digit version number.
     package init?(_ text: String) {
         let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
         guard text.utf8.count == 10, text.utf8.allSatisfy(digits.contains), let number = UInt32(text) else {

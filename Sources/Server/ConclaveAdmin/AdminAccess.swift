@@ -4,7 +4,7 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTree
 
-/// Decides who asks at the admin port, and what they may see.
+/// Authenticates callers of the admin port and decides what they may see.
 struct AdminAccess {
     private let context: AdminContext
 
@@ -14,13 +14,13 @@ struct AdminAccess {
         let (address, options) = (connection.peer?.javaHost ?? "local", context.server.options)
         var caller = AdminCaller(address: address, subject: try? connection.identity?.get(), options)
         if case .failure(let error) = connection.identity { caller.doubt = error.description }
-        // Those two are meant for a proxy in front of this port.
+        // Ignore Basic and Bearer credentials, which are meant for a proxy in front of this port.
         if let proof = request["authorization"], !proof.hasPrefix("Basic "), !proof.hasPrefix("Bearer ") {
             do { try caller.prove(proof, options) } catch {
                 throw refuse(caller, HTTPError(401, "Not authenticated"), because: error.description)
             }
         }
-        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        // Any caller can invent a digest identity, so a digest is recorded as a login only for the super user.
         if caller.isSuper || caller.has(.x509) || caller.has(.sasl),
             exchange(&connection.loggedIdentities, with: caller.identities) != caller.identities
         {
@@ -29,9 +29,9 @@ struct AdminAccess {
         return caller
     }
 
-    /// Counts and logs a refusal.
+    /// Counts and logs a refused request, and returns `error`.
     ///
-    /// - Parameter reason: for the log, where the answer does not tell it.
+    /// - Parameter reason: The text to log instead of the error's message, if that message does not give the cause.
     private func refuse(_ caller: AdminCaller, _ error: HTTPError, because reason: String? = nil) -> HTTPError {
         let names = caller.identities.filter { [.x509, .sasl].contains(Scheme(rawValue: $0.scheme)) }
         let who =
@@ -41,7 +41,7 @@ struct AdminAccess {
         return error
     }
 
-    /// Refuses whom the ports for clients would refuse.
+    /// Throws if the client ports would refuse this caller, so that the admin port enforces the same rules.
     func admit(_ caller: AdminCaller) throws(HTTPError) {
         let options = context.server.options
         guard caller.isAdmitted(options) else {
@@ -59,7 +59,8 @@ struct AdminAccess {
         }
     }
 
-    /// Sessions, addresses and settings are told where the four-letter words tell them, and to the super user.
+    /// Throws unless the caller may see sessions, addresses and settings. The super user may, and so may any address
+    /// that can get the same details from the four-letter words.
     func requireTrust(_ caller: AdminCaller, _ connection: HTTPConnection) throws(HTTPError) {
         guard !caller.isSuper, !context.host.trusts(connection.peer) else { return }
         let text = "this is answered only on the server's own machine and to the super user (conclave.wordsFrom)"
@@ -67,7 +68,8 @@ struct AdminAccess {
     }
 
     func requireSuperUser(for command: AdminCommand, _ request: HTTPRequest, _ caller: AdminCaller) throws(HTTPError) {
-        // A certificate alone is not enough: a browser shows it unasked.
+        // Require the Authorization header even with a client certificate, because browsers present certificates
+        // automatically.
         let reason = "\(command.rawValue) is for the super user"
         guard request["authorization"] != nil else {
             let error = HTTPError(401, "Auth info is missing for the command")

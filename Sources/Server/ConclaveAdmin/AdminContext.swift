@@ -3,9 +3,9 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTransport
 
-/// How every part of this module reaches the server, and timers that end with it.
+/// Gives the parts of this module access to the server, and provides timers that stop when the server stops.
 final class AdminContext {
-    // The host owns the monitor, and closes it before it ends.
+    // The server. The reference can be unowned because the server owns the ``Monitor`` and closes it before going away.
     unowned let host: any AdminHost
     let loop: EventLoop
     var configuration: AdminConfiguration
@@ -24,7 +24,7 @@ final class AdminContext {
 
     func close() { isClosed = true }
 
-    /// Takes a step now, and again after each pause until it returns true or the server ends.
+    /// Calls `step` now and then at the given interval, until it returns `true` or the server stops.
     func repeating(everyMilliseconds pause: Int64, _ step: @escaping () -> Bool) {
         guard !isClosed, !step() else { return }
         loop.schedule(at: SystemClock.now().advanced(byMilliseconds: pause)) { [weak self] in

@@ -5,10 +5,11 @@ import ConclaveTLS
 import ConclaveTransport
 import ConclaveWire
 
-/// The server as this module sees it: what it may read, and the few things that it may do. Called on the server's loop.
+/// The interface through which this module reads the server's state and acts on it. All members are called on the
+/// server's event loop.
 package protocol AdminHost: AnyObject {
     var inspector: ServerInspector { get }
-    /// Of this turn of the loop.
+    /// The time of the event loop's current iteration.
     var moment: Moment { get }
     var storageStatistics: StorageStatistics { get }
     var securityStatus: SecurityStatus { get }
@@ -19,21 +20,22 @@ package protocol AdminHost: AnyObject {
     /// Takes the next step of a restore, if storage is ready for it.
     func advance(_ restoration: inout Restoration)
 
-    /// Sends one request in a session of its own.
+    /// Submits one write request on behalf of `caller`, in a temporary session.
     func beginWrite(_ request: ClientRequest, of caller: AdminCaller) -> ConnectionID
-    /// Takes a session over and closes it. It ends as a write does.
+    /// Takes over a client's session and closes it. Poll ``endWrite(_:abandoning:)`` for the result.
     func beginClose(_ session: SessionID, of caller: AdminCaller) -> ConnectionID
-    /// - Returns: the outcome; `nil` while the write is under way, unless it is abandoned.
+    /// Returns the result of a write, or `nil` if it is still in progress. With `abandoning`, stops waiting and always
+    /// returns a result.
     func endWrite(_ id: ConnectionID, abandoning: Bool) -> ZooKeeperError.Code?
 
-    /// Decides what becomes of a handshake; `nil` if its socket is closed.
+    /// Accepts or rejects a connection after its TLS handshake. Returns `nil` if the socket has been closed.
     func admitCaller(_ outcome: TLSHandshake.Outcome, from address: String) -> AdmittedSocket?
-    /// Whether an address is told sessions, other addresses and settings.
+    /// Returns whether a caller at this address may see sessions, client addresses and settings.
     func trusts(_ peer: SocketAddress?) -> Bool
     func record(_ event: AdminEvent)
 }
 
-/// What goes into the server's log or audit log.
+/// An event for the server's log or audit log.
 package enum AdminEvent {
     case loggedIn([Identity])
     case refused(AccessRefusal)
@@ -41,17 +43,18 @@ package enum AdminEvent {
     case logged(EventLevel, String)
 }
 
-/// What the storage thread has done.
+/// Counters and timings of the storage thread.
 package struct StorageStatistics: Sendable {
     package var syncs = Histogram()
     package var snapshots = Histogram()
-    /// Transactions replayed at the start. Apache's metric has the form of a duration, so each counts as a millisecond.
+    /// The transactions replayed at startup. Apache reports this count in the format of a duration, so each transaction
+    /// is recorded as one millisecond.
     package var replayed = Histogram()
-    /// How long reading the data took at the start.
+    /// The time taken to load the data at startup.
     package var loads = Histogram()
-    /// Found while the log was replayed at the start.
+    /// The number of digest mismatches found while replaying the log at startup.
     package var digestMismatches = 0
-    /// Syncs that were worth a warning.
+    /// The number of disk syncs that exceeded the warning threshold.
     package var slowSyncs = 0
 
     package init() {}
@@ -62,9 +65,9 @@ package struct SecurityStatus {
     /// Whether the secure port for clients demands a certificate.
     package var needsCertificate = false
     package var handshakes = (outstanding: 0, evicted: 0)
-    /// For each set of keys: when its parts expire.
+    /// The expiry times of the certificates and revocation lists in each TLS store.
     package var stores: [(name: String, deadlines: [TLSDeadline])] = []
-    /// `nil` without an audit log.
+    /// The number of lines that the audit log failed to write, or `nil` if there is no audit log.
     package var lostAuditLines: Int?
 
     package init() {}

@@ -1,20 +1,20 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// What a configuration says about the admin port, the console and the port for Prometheus.
+/// The settings of the admin port, the console and the Prometheus port.
 package struct HTTPSettings: Sendable {
-    /// Keys with a form of their own.
+    /// The configuration keys whose values need custom parsing.
     package enum Special: Sendable { case enable, commandPath, provider, console, consoleFrom }
     package enum Console: String, Sendable { case write, read, off }
 
-    /// `nil` if nothing says so: then ``isNamed`` decides.
+    /// Whether the admin port is explicitly enabled or disabled. If `nil`, ``isNamed`` decides.
     package var isEnabled: Bool?
-    /// Whether the file has a key of the admin port.
+    /// Whether the configuration file contains any key for the admin port.
     package var isNamed = false
     package var adminAddress: String?
     package var adminPort = 8080
     package var idleMilliseconds = HTTPLimits.idleTime.value * 1_000
-    /// Without a slash at its end.
+    /// The URL path of the admin commands, without a trailing slash.
     package var commandPath = "/commands"
     package var unifiesPort = false
     package var forcesTLS = false

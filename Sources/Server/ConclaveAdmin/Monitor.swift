@@ -5,7 +5,8 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// The way into this module: answers four-letter words, and serves the HTTP ports. Lives on the server's loop.
+/// The entry point of this module, which answers four-letter words and serves the HTTP ports. Use it only on the
+/// server's event loop.
 package final class Monitor {
     private let context: AdminContext
     private let metrics: MetricsCollector
@@ -13,7 +14,7 @@ package final class Monitor {
     private var ports: [HTTPPort] = []
     private var worker: AdminWorker?
 
-    /// - Parameter host: is not retained, and must call ``close()`` before it ends.
+    /// - Parameter host: The server. It is not retained, and must call ``close()`` before it is deallocated.
     package init(_ host: any AdminHost, on loop: EventLoop, _ configuration: AdminConfiguration) {
         context = AdminContext(host, loop, configuration)
         metrics = MetricsCollector(context)
@@ -48,7 +49,7 @@ package final class Monitor {
         if context.configuration.http.console != .off { announce("console", admin, ConsolePage.path) }
     }
 
-    /// The ports stay as they are.
+    /// Applies new settings. Ports that are already open are not reopened or closed.
     package func reload(_ configuration: AdminConfiguration) { context.configuration = configuration }
 
     package func close() {
@@ -57,7 +58,7 @@ package final class Monitor {
         worker?.close()
     }
 
-    /// - Parameter revocation: says why a connection has to end.
+    /// Closes every HTTP connection for whose TLS session `revocation` returns an error.
     package func closeRevoked(by revocation: (TLSEngine?) -> SecurityError?) {
         for connection in ports.flatMap(\.connections) where connection.isOpen {
             guard let error = revocation(connection.tls) else { continue }
@@ -67,7 +68,7 @@ package final class Monitor {
         }
     }
 
-    /// Keeps changes of the server's role for the console.
+    /// Records changes of the server's role, which the console displays.
     package func heard(_ event: ServerEvent) { ensemble.heard(event) }
 
     package func answer(word: String, then send: @escaping (String) -> Void) {

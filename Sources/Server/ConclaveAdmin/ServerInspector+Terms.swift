@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
 
-/// A server's state in the terms of Apache's answers.
+/// Expresses a server's state in the terms that Apache ZooKeeper's admin commands use.
 extension ServerInspector {
     var mode: ServerStatus.Mode {
         switch role {
@@ -15,13 +15,13 @@ extension ServerInspector {
         }
     }
 
-    /// The agreement on an epoch counts as a part of the synchronisation.
+    /// The current ZAB phase. Negotiating the epoch (discovery) is reported as part of synchronisation.
     var zabState: String { role.hasQuorum ? "broadcast" : ensemble?.leader == nil ? "election" : "synchronization" }
 
-    /// The reference keeps the root under two names and counts both.
+    /// The node count plus one, to match Apache ZooKeeper, which stores the root under two names and counts both.
     var reportedNodeCount: Int { tree.nodeCount + 1 }
 
-    /// The reference lists watches by session.
+    /// Maps watcher (connection) ids to session ids, because Apache ZooKeeper's commands list watches by session.
     func sessionsOfWatchers() -> [UInt64: SessionID] {
         connections().reduce(into: [:]) { $0[$1.id.rawValue] = $1.session }
     }

@@ -30,14 +30,14 @@ enum AdminCommand: String, CaseIterable {
         self = command
     }
 
-    /// Whether only a server that serves clients answers it.
+    /// Whether the command is available only while the server is serving clients.
     var needsService: Bool {
         ![.environment, .files, .traceMask, .setTraceMask, .monitor, .systemProperties, .zabstate].contains(self)
     }
 
     var resets: Bool { [.resetConnections, .resetStatistics].contains(self) }
 
-    /// Whether it tells sessions, paths, clients' addresses or settings.
+    /// Whether the command's response discloses sessions, paths, client addresses or settings.
     var isTelling: Bool {
         [
             .configuration, .initialConfiguration, .environment, .systemProperties, .connections, .stats, .dump,
@@ -49,7 +49,8 @@ enum AdminCommand: String, CaseIterable {
         .json(object.adding(["command": rawValue, "error": String?.none]))
     }
 
-    /// - Parameter base: has no character that means something in HTML.
+    /// Returns an HTML page that links to all commands. `base` is not escaped, so it must not contain HTML
+    /// metacharacters.
     static func index(below base: String) -> HTTPResponse {
         .html(allCases.map(\.rawValue).sorted().map { "<a href=\"\(base)/\($0)\">\($0)</a><br>\n" }.joined())
     }

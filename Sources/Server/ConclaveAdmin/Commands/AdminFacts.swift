@@ -2,22 +2,23 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// Settings and clocks, for answers that may be made off the loop.
+/// A copy of the settings and the current time, from which a response can be built outside the event loop.
 struct AdminFacts {
     let configuration: AdminConfiguration
-    /// `nil` for a standalone server.
+    /// The state of the ensemble, or `nil` for a standalone server.
     let ensemble: ReplicaReport?
     let now = SystemClock.now()
     let wall = SystemClock.wallTime()
 
-    /// When a moment of the machine's clock is or was, as Java prints it.
+    /// Converts an instant of the monotonic clock to a UTC date in Java's format.
     func date(of moment: Instant) -> String {
         let second = (wall.milliseconds + moment.milliseconds(since: now)).dividedDown(by: 1_000)
         let day = CalendarDay(second: second)
         return day.javaText(secondOfDay: Int(second - day.number * CalendarDay.seconds), zone: "UTC")
     }
 
-    /// The keys of the reference's `envi`; what is about Java there tells of Swift here.
+    /// Returns the entries of `envi`. The keys are Apache ZooKeeper's, and the Java-specific ones have placeholder
+    /// values.
     static func environment() -> [(key: String, value: String)] {
         let system = HostFacts.current
         return [
@@ -33,10 +34,11 @@ struct AdminFacts {
     }
 }
 
-/// The version that clients and operators are told: first the release of Apache ZooKeeper whose protocol is spoken, because
-/// programs read it from there, then that of this server.
+/// The version reported to clients and operators. It starts with the Apache ZooKeeper release whose protocol the server
+/// speaks, because programs parse that prefix. Conclave's own version follows.
 enum ServerVersion {
     static let text = "3.8.0-conclave-\(Release.version), built on \(Release.date) 00:00 UTC"
-    /// Older templates of Zabbix cut the version at two dashes.
+    /// The version for HTTP responses. It contains `--`, because older Zabbix templates read the version up to two
+    /// dashes.
     static let forHTTP = text.replacing("-conclave", with: "--1-conclave")
 }

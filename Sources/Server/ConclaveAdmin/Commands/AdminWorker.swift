@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveTransport
 
-/// The thread on which the admin port uses files and makes long lists, one job after the other.
+/// A background thread that does file I/O and builds long lists for the admin port, one job at a time.
 final class AdminWorker {
     private let loop: EventLoop
     private let jobs = BlockingQueue<@Sendable () -> Void>(limit: HTTPLimits.connections.value)
@@ -24,7 +24,8 @@ final class AdminWorker {
         jobs.close()
     }
 
-    /// One of the two completions is called on the loop, unless the server ends first.
+    /// Runs `job` on the worker thread, then calls `done` or `failed` on the event loop. Neither is called if the
+    /// server stops first.
     func run<Value: Sendable>(
         _ job: @escaping @Sendable () throws -> Value, failed: @escaping (HTTPError) -> Void,
         then done: @escaping (Value) -> Void

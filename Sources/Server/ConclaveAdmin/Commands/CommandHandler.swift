@@ -4,7 +4,7 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTree
 
-/// Apache's admin commands. Source: the answers of a running 3.8.0 server.
+/// Implements Apache ZooKeeper's admin commands. Source: the responses of a running 3.8.0 server.
 struct CommandHandler {
     private let context: AdminContext
     private let worker: AdminWorker
@@ -47,12 +47,13 @@ struct CommandHandler {
     {
         let caller = try access.caller(request, connection)
         if command.isTelling || command.resets { try access.requireTrust(caller, connection) }
-        // Without HTTPS a browser does not say whether an image on a foreign page has asked.
+        // Refuse all browsers: over plain HTTP, their headers do not show whether an image tag on another site caused
+        // the request.
         guard !command.resets || !request.isFromBrowser else {
             throw HTTPError(403, "a browser may not reset statistics")
         }
         guard !command.needsService || context.server.role != .none else {
-            // A script that saves the answer must not take this for a snapshot.
+            // Use an error status for transfers, so that a script does not save the error message as a snapshot.
             let status = command == .snapshot || command == .restore ? 503 : 200
             throw HTTPError(status, "This ZooKeeper instance is not currently serving requests")
         }
@@ -82,7 +83,7 @@ struct CommandHandler {
             answer([:])
         case .environment: aside { JSONObject(AdminFacts.environment()) }
         case .systemProperties: aside { JSONObject(AdminFacts.environment().sorted { $0.key < $1.key }) }
-        // Not the file itself, which may hold passwords.
+        // Return the effective settings instead of the configuration file, which may contain passwords.
         case .initialConfiguration:
             aside { [facts = context.facts] in
                 ["initial_configuration": WordCommands.configuration(facts, .measure(facts.configuration))]
@@ -110,7 +111,8 @@ struct CommandHandler {
         }
     }
 
-    /// What `conclave backup` reads over the network. It writes no snapshot, so it has no rate limit.
+    /// Serves the data files that `conclave backup` reads over the network. This command writes no snapshot, so it has
+    /// no rate limit.
     private func serveFiles(_ request: HTTPRequest, _ caller: AdminCaller, _ connection: HTTPConnection)
         throws(HTTPError)
     {
@@ -118,7 +120,7 @@ struct CommandHandler {
         guard context.configuration.http.allowsSnapshot else {
             throw HTTPError(503, "this command is off (admin.snapshot.enabled)")
         }
-        // One line for a connection: a backup that follows asks many times a second.
+        // Audit only the first request of a connection, because a continuous backup polls many times a second.
         if connection.files == nil {
             context.host.record(.audited(caller.auditEntry(AdminCommand.files.rawValue, .success)))
         }
@@ -210,7 +212,7 @@ struct CommandHandler {
                 "empty": all.isEmpty, "one": all.first, "all_addresses": all,
                 "all_host_strings": me?.addresses.map(\.host), "all_ports": me?.addresses.map { $0[keyPath: port] },
                 "wildcard_addresses": me?.addresses.map { "0.0.0.0:\($0[keyPath: port])" },
-                // They are this server's own.
+                // These addresses belong to this server, so report all of them as reachable.
                 "reachable_address": all.first, "reachable_or_one": all.first, "all_reachable_addresses": all,
                 "all_reachable_addresses_or_all": all,
             ]

@@ -3,14 +3,16 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTree
 
-/// The part of an answer that is made off the loop.
+/// A closure that builds a response on the worker thread, outside the event loop.
 typealias AnswerJob = @Sendable () throws -> JSONObject
 
-/// Commands whose answers grow with the server. The loop applies the ACLs, and the worker sorts and writes the list.
+/// The admin commands that list connections, watches or sessions, whose responses can be very large. The event loop
+/// applies the ACLs, and the worker thread sorts and formats the list.
 struct ListCommands {
     typealias Answer = (connection: HTTPConnection, send: (@escaping AnswerJob) -> Void)
 
-    /// How many paths are checked in one turn of the loop at most. A turn also ends after a millisecond: deep paths cost more.
+    /// The maximum number of paths checked in one iteration of the event loop. Checking also stops after a millisecond,
+    /// because deep paths cost more.
     static let sliceCount = 500
 
     private let context: AdminContext
@@ -54,7 +56,8 @@ struct ListCommands {
             then: { all in
                 select(from: all, for: caller, to: answer) { view, watch in
                     guard view.mayList(watch.path) else { return nil }
-                    // A node that was deleted meanwhile has taken its ACL along, and its watches.
+                    // A node deleted since the watches were copied has no ACL left to hide its path. Its watches are
+                    // gone too, so list a missing node only if it is still watched.
                     guard view.tree.find(watch.path) != nil || isWatched(watch.path, by: watch.watchers) else {
                         return nil
                     }
@@ -74,7 +77,7 @@ struct ListCommands {
             tree.ephemerals(of: owner, limit: .max).map { (owner: owner, slot: Int($0.rawValue)) }
         }
         select(from: nodes, for: caller, to: answer) { view, entry -> (SessionID, NodePath)? in
-            // The slot may hold another node by now.
+            // The node may have been deleted since it was listed, and its slot in the tree reused.
             guard let node = view.tree.node(inSlot: entry.slot), view.stat(of: node)?.ephemeralOwner == entry.owner
             else { return nil }
             return view.path(of: node).map { (entry.owner, $0) }
@@ -88,7 +91,8 @@ struct ListCommands {
         }
     }
 
-    /// Keeps what the caller may see, a slice in each turn of the loop. The tree is not held between turns.
+    /// Filters `all` down to the entries that the caller may see, one batch per iteration of the event loop, and then
+    /// sends the response. No reference to the tree is kept between iterations.
     private func select<Entry, Listed: Sendable>(
         from all: [Entry], for caller: AdminCaller, to answer: Answer,
         _ visible: @escaping (AuthorizedTreeView, Entry) -> Listed?,
@@ -97,7 +101,8 @@ struct ListCommands {
         var (rest, listed) = (all[...], [Listed]())
         context.repeating(everyMilliseconds: 1) {
             guard answer.connection.isOpen else { return true }
-            // A tree that is being replaced lacks the ACLs that close a path.
+            // A server that is not serving may be replacing its tree, and an incomplete tree may lack the ACLs that
+            // hide a path.
             guard context.server.role != .none else {
                 answer.send { throw HTTPError(200, "This ZooKeeper instance is not currently serving requests") }
                 return true

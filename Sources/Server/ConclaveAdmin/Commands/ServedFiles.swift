@@ -3,20 +3,21 @@ import ConclaveStorage
 import ConclaveSystem
 import Synchronization
 
-/// The command `files` for one connection: lists and reads what a backup needs. Blocks.
+/// Implements the `files` command for one connection: it lists and reads the files that a backup needs. Performs
+/// blocking I/O.
 ///
 /// ```
 /// folder=data|logs               the names in version-2 of dataDir or dataLogDir, one on a line
 ///   &name=NAME&handle=N          opens the file as N, unless N is open; the header file_size has its length
 ///     &offset=N&count=N          reads; zeros at the end are not sent, the header zeros counts them
 ///     &sync=true                 syncs the file first
-/// &close=N                       beside each of these, repeatedly
+/// &close=N                       closes handle N; may be repeated, and added to any request
 /// ```
 ///
-/// A file stays open until it is closed or the connection ends, so a purge does not take it away. A file that is not there has the
-/// status 404.
+/// A file stays open until the client closes it or disconnects, so it remains readable after a purge. A request for a
+/// missing file gets status 404.
 package final class ServedFiles: Sendable {
-    /// In every answer that this class makes.
+    /// The header that carries the protocol version in every response that this class builds.
     package static let versionHeader = "conclave_files"
     package static let version = 1
 
@@ -32,7 +33,8 @@ package final class ServedFiles: Sendable {
         for file in files.withLock({ $0 }).values { disk.close(file) }
     }
 
-    /// Storage's own files, and nothing that an operator may have put beside them.
+    /// Returns whether a file may be served. Only the server's storage files are, never other files that an operator
+    /// keeps in the same directory.
     static func isOffered(_ name: String) -> Bool {
         guard name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "/") }) else { return false }
         return FileName.logZxid(name) != nil || FileName.snapshot(name) != nil
@@ -70,7 +72,8 @@ package final class ServedFiles: Sendable {
         return response
     }
 
-    /// Where the zeros at the end begin, in whole blocks: most of a log that is being written is padding.
+    /// Returns the length of `bytes` without trailing 512-byte blocks of zeros. Most of an active log file is such
+    /// padding.
     private static func endOfContent(_ bytes: [UInt8]) -> Int {
         let zeros = [UInt8](repeating: 0, count: 512)
         var end = bytes.count

@@ -3,7 +3,7 @@ import ConclaveReplica
 import ConclaveTransport
 import ConclaveTree
 
-/// `snapshot` and `restore`, one at a time.
+/// Implements the `snapshot` and `restore` admin commands. Only one of them can run at a time.
 final class SnapshotCommands {
     private let context: AdminContext
     private let worker: AdminWorker
@@ -15,7 +15,7 @@ final class SnapshotCommands {
         self.worker = worker
     }
 
-    /// One of the two commands, under way.
+    /// A `snapshot` or `restore` request in progress.
     private struct Transfer {
         let command: AdminCommand
         let caller: AdminCaller
@@ -65,7 +65,8 @@ final class SnapshotCommands {
     // MARK: Snapshot
 
     private func writeSnapshot(_ transfer: Transfer, sends: Bool) {
-        // One that is under way may lack writes that the caller knows of, so the count is taken after it.
+        // A snapshot that is already being written may lack writes that the caller has seen. Wait for it to finish,
+        // record the snapshot count in `before`, and request a new one.
         var before: Int?
         context.repeating(everyMilliseconds: 5) { [self] in
             let written = context.host.storageStatistics.snapshots.count
@@ -102,7 +103,7 @@ final class SnapshotCommands {
 
     private func send(_ file: SnapshotDownload, from offset: Int, to connection: HTTPConnection) {
         guard offset < file.sizeBytes else { return connection.endAnswer() }
-        // The head has gone. An answer that ends early is all that can tell of a failure.
+        // The response headers have been sent, so closing the connection early is the only way to signal a failure.
         worker.run(
             { try file.part(at: offset) }, failed: { _ in connection.close() },
             then: { part in connection.send(part) { self.send(file, from: offset + part.count, to: connection) } })

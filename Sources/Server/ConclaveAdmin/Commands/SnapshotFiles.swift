@@ -3,7 +3,7 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveTree
 
-/// A snapshot that is kept open, so that a purge cannot take it away. Blocks.
+/// A snapshot file that is held open, so that it remains readable after a purge. Performs blocking I/O.
 final class SnapshotDownload: Sendable {
     private static let partBytes = 256 << 10
 
@@ -15,7 +15,7 @@ final class SnapshotDownload: Sendable {
     init(newestIn folder: String) throws {
         var disk = FileDisk()
         let names = try disk.list(folder).compactMap { FileName.snapshot($0) }
-        // Of two with the same zxid the first is the one without compression.
+        // If two snapshots have the same zxid, this picks the one listed first, which is the uncompressed one.
         guard let name = names.min(by: { $0.zxid > $1.zxid }), let stamp = PrivateFile.stamp(folder + "/" + name.name)
         else { throw HTTPError(500, "there is no snapshot in \(folder)") }
         zxid = name.zxid
@@ -42,7 +42,7 @@ final class SnapshotDownload: Sendable {
     }
 }
 
-/// The body of `restore`, in a file that goes with this object. Blocks.
+/// A temporary file that holds the body of a `restore` request and is deleted with this object. Performs blocking I/O.
 final class SnapshotUpload: Sendable {
     private let path: String
     private let shortage: @Sendable (Int64) -> String?
@@ -58,7 +58,7 @@ final class SnapshotUpload: Sendable {
     deinit {
         var disk = FileDisk()
         disk.close(file)
-        // The next start removes what is left under such a name.
+        // A failure is harmless, because the server removes leftover temporary files at its next start.
         try? disk.remove(path)
     }
 
@@ -67,7 +67,8 @@ final class SnapshotUpload: Sendable {
         throw HTTPError(413, "a snapshot of more than \(HTTPLimits.upload.value) bytes is restored from its file")
     }
 
-    /// Leaves room for the log, and for the snapshot that the server makes of it.
+    /// Writes part of the upload. Throws unless the disk keeps enough space for the transaction log and for the
+    /// snapshot that the server will write after the restore.
     func write(_ bytes: [UInt8], at offset: Int) throws {
         try Self.check(length: offset + bytes.count)
         if let missing = shortage(Int64(offset + 2 * bytes.count)) { throw HTTPError(507, missing) }
@@ -75,7 +76,7 @@ final class SnapshotUpload: Sendable {
         if !bytes.isEmpty { try disk.write(file, bytes.span, at: Int64(offset)) }
     }
 
-    /// Reads and checks all of it.
+    /// Reads and validates the whole uploaded snapshot, and returns its tree.
     func tree(_ options: TreeOptions) throws -> DataTree {
         let refusal = { (reason: String) in
             HTTPError(400, "the body is no usable snapshot, and nothing has changed: \(reason)")

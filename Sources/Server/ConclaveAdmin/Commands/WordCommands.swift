@@ -8,14 +8,15 @@ import ConclaveTree
 /// Source: ClientProtocol.md, section 13, and the output of a running 3.8.0 server. Lines end with LF unless said
 /// otherwise.
 package enum WordCommands {
-    /// Every word that is recognised on a fresh connection. Apache's words for trace masks and digests
-    /// are not among them, so they are taken for the length of a frame.
+    /// The words that are recognised as the first bytes of a connection. Apache's words for trace masks and digests are
+    /// not included, so the server reads them as a frame length.
     package static let words: Set<String> = [
         "ruok", "srvr", "stat", "mntr", "conf", "cons", "envi", "isro", "wchs", "wchc", "wchp", "dump", "dirs", "crst",
         "srst",
     ]
 
-    /// Carries out a word. One that needs the disk is answered in a later turn, unless the server ends first.
+    /// Executes a four-letter word and passes the reply to `send`. A word that needs disk I/O replies asynchronously,
+    /// or not at all if the server stops first.
     static func answer(
         _ word: String, _ context: AdminContext, _ metrics: MetricsCollector, then send: @escaping (String) -> Void
     ) {
@@ -27,7 +28,7 @@ package enum WordCommands {
     }
 
     private static func text(of word: String, _ context: AdminContext, _ metrics: MetricsCollector) -> String {
-        // Computed, so that no view is held while statistics are reset.
+        // This is a computed variable, so that no view of the server's state is held while the statistics are reset.
         var server: ServerInspector { context.server }
         let (role, facts, disk) = (server.role, context.facts, metrics.disk.last ?? DiskUsage())
         if role == .none, !["ruok", "isro", "conf", "envi"].contains(word) {
@@ -60,7 +61,7 @@ package enum WordCommands {
         }
     }
 
-    /// - Parameter clients: `nil` for `srvr`.
+    /// Returns the reply to `stat`, or to `srvr` if `clients` is `nil`.
     private static func serverStatistics(
         _ server: ServerInspector, _ facts: AdminFacts, clients: [ConnectionReport]?
     ) -> String {
@@ -88,7 +89,8 @@ package enum WordCommands {
 
     // MARK: Connections
 
-    /// Address, readiness and counters; ` /127.0.0.1:5000[1](queued=0,recved=3,sent=3)`.
+    /// Formats a connection's address, I/O interest flags and counters: `
+    /// /127.0.0.1:5000[1](queued=0,recved=3,sent=3)`.
     private static func briefLine(_ report: ConnectionReport) -> String { " /\(report.peer)" + counters(report) + ")" }
 
     private static func counters(_ report: ConnectionReport) -> String {
@@ -127,7 +129,7 @@ package enum WordCommands {
         return lines.map { "\($0)=\($1)\n" }.joined() + (facts.ensemble.map { ensemble($0) } ?? "")
     }
 
-    /// The end of `conf`.
+    /// Returns the ensemble settings that end the reply to `conf`.
     private static func ensemble(_ report: ReplicaReport) -> String {
         let address = report.configuration.member(report.myID)?.addresses.first
         return """
@@ -163,7 +165,8 @@ package enum WordCommands {
 
     // MARK: Sessions
 
-    /// A learner knows which global sessions there are, and only their leader when they end; about local ones their server.
+    /// Formats the sessions for `dump`. Only the leader knows when global sessions expire, so followers and observers
+    /// list their timeouts instead. Each server knows when its own local sessions expire.
     private static func sessions(_ server: ServerInspector, _ facts: AdminFacts) -> String {
         let expiries = server.expiries()
         let local = expiries.local.map { sets("Local Session Sets", $0, facts) } ?? ""
@@ -199,7 +202,8 @@ package enum WordCommands {
         return text + connectionsDump(server, facts)
     }
 
-    /// Connections by the moment at which they are closed if nothing comes: here, when their session expires.
+    /// Formats the connections, grouped by the time at which they will be closed if they stay idle. In this server,
+    /// that is when their session expires.
     private static func connectionsDump(_ server: ServerInspector, _ facts: AdminFacts) -> String {
         let (reports, expiries) = (server.connections(), server.expiries())
         let deadlines = Dictionary(

@@ -2,15 +2,17 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
 
-/// What the console shows of nodes. Zxids and sessions are texts: browsers have no integers of 64 bits.
+/// Formats nodes for the console. Zxids and session ids are sent as strings, because JavaScript numbers cannot hold
+/// 64-bit integers.
 extension AuthorizedTreeView {
-    /// Children, entries of a list, or entries of one recipe in one answer.
+    /// The maximum number of children, list entries or entries of a single recipe in one response.
     static let rowLimit = 100
-    /// Recipes or sessions in one answer, and the entries of each.
+    /// The maximum number of cards (recipes or sessions) in one response, and of rows on each card.
     static let cardLimit = 24
     static let cardRowLimit = 6
 
-    /// The name belongs to the parent, which the caller has checked. All else needs the right to read the node itself.
+    /// Describes a node. The name is always included, because the calling code has checked that the parent may be
+    /// listed. All other fields require permission to read the node itself.
     func row(_ node: NodeIndex, dataBytes: Int) -> JSONObject {
         let name: JSONObject = ["name": String(bytes: tree.name(of: node).prefix(HTTPLimits.path.value))]
         guard let stat = stat(of: node), let data = data(of: node, limitBytes: dataBytes) else {
@@ -25,7 +27,7 @@ extension AuthorizedTreeView {
 }
 
 extension [Identity] {
-    /// What has been proven, without hashes.
+    /// The authenticated identities as `scheme:name`, without password hashes.
     var publicNames: [String] {
         filter { ![.ip, .superUser].contains(Scheme(rawValue: $0.scheme)) }
             .map { "\($0.scheme):\(AccessControl.publicName(of: $0))" }

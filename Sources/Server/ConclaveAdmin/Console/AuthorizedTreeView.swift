@@ -1,16 +1,16 @@
 import ConclaveCore
 import ConclaveTree
 
-/// A tree as somebody with certain identities may see it.
+/// A view of the data tree that applies the ACLs for a caller's identities.
 ///
-/// It shares the tree's memory. If it is kept while the server applies a transaction, the server copies what it changes.
+/// The view shares the tree's storage. Keeping it alive while the server applies a transaction causes a copy-on-write.
 final class AuthorizedTreeView {
     let tree: DataTree
     private let identities: [Identity]?
-    /// By the keys of lists: a list may be long, and many nodes have the same.
+    /// Caches read permission by ACL key, because an ACL may be long and many nodes share the same one.
     private var readable: [Int64: Bool] = [:]
 
-    /// - Parameter identities: `nil` if no list counts.
+    /// - Parameter identities: The caller's identities, or `nil` to skip all ACL checks.
     init(_ tree: DataTree, identities: [Identity]?) {
         self.tree = tree
         self.identities = identities
@@ -40,7 +40,8 @@ final class AuthorizedTreeView {
         return node
     }
 
-    /// The node at a path that the caller knows: as for a client, only its own ACL counts.
+    /// Returns the node at a path that the caller supplied. As for a client's read, only the node's own ACL is checked,
+    /// not the ACLs of its ancestors.
     func readableNode(at path: NodePath) throws(HTTPError) -> NodeIndex {
         guard let node = tree.find(path) else { throw HTTPError(404, "there is no such node") }
         guard mayRead(node) else { throw HTTPError(403, "this node's ACL does not let you read it") }
@@ -52,7 +53,7 @@ final class AuthorizedTreeView {
         tree.path(of: node, limitBytes: HTTPLimits.path.value).flatMap { mayFind(node) ? $0 : nil }
     }
 
-    /// For a path that may have no node, the nearest node above it decides.
+    /// Returns whether `path` may appear in a listing. If no node exists there, its nearest existing ancestor decides.
     func mayList(_ path: NodePath) -> Bool {
         guard path.utf8.count <= HTTPLimits.path.value else { return false }
         for place in sequence(first: path, next: { $0.parent }) {
@@ -61,10 +62,10 @@ final class AuthorizedTreeView {
         return false
     }
 
-    /// `nil` for a node that may not be read.
+    /// Returns the node's stat, or `nil` if the caller may not read the node.
     func stat(of node: NodeIndex) -> Stat? { mayRead(node) ? tree.stat(of: node) : nil }
 
-    /// `nil` for a node that may not be read.
+    /// Returns up to `limitBytes` of the node's data, or `nil` if the caller may not read the node.
     func data(of node: NodeIndex, limitBytes: Int) -> [UInt8]? {
         mayRead(node) ? tree.data(of: node, limitBytes: limitBytes) : nil
     }

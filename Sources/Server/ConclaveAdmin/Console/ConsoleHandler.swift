@@ -5,7 +5,7 @@ import ConclaveTransport
 import ConclaveTree
 import ConclaveWire
 
-/// The console's page, and what the page asks for.
+/// Serves the console's web page and the API requests that the page makes.
 struct ConsoleHandler {
     private static let writePatienceMilliseconds: Int64 = 10_000
 
@@ -39,7 +39,7 @@ struct ConsoleHandler {
             || RecipeHandler.Action(rawValue: String(name)) != nil
         try request.require(isWrite ? "POST" : "GET")
         guard !name.isEmpty else { return connection.respond(ConsolePage.response) }
-        // A page of another site cannot add a header without leave, and nothing here gives that.
+        // A page from another site cannot add a custom header without CORS permission, which this server never grants.
         guard request["x-conclave"] == "console" else { throw HTTPError(403, "only the console's page may ask this") }
         let caller = try access.caller(request, connection)
         if name != "ensemble" {
@@ -103,7 +103,8 @@ struct ConsoleHandler {
         }
     }
 
-    /// For other servers, under the rule of the command `connections`. They ask unbidden, so a refusal is no failed login.
+    /// Lists this server's connections for the consoles of other servers, under the same address rule as the
+    /// `connections` command. Those servers poll automatically, so a refusal is not counted as a failed login.
     private func listConnections(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) {
         try request.require("GET")
         guard request["x-conclave"] == "console", context.host.trusts(connection.peer) else {
@@ -161,7 +162,8 @@ struct ConsoleHandler {
         connection.readBody(limitBytes: HTTPLimits.data.value) { [self] in perform(make($0), caller, connection) }
     }
 
-    /// Versions begin again in a node that was deleted and created anew. The argument `czxid` tells the two apart.
+    /// Throws if the node was deleted and recreated since the page showed it. Versions restart in a recreated node, so
+    /// this compares the request's `czxid` argument.
     private func requireSameNode(at path: NodePath, _ request: HTTPRequest, _ caller: AdminCaller) throws(HTTPError) {
         guard let shown = request.text(of: "czxid") else { return }
         let view = access.view(for: caller)
@@ -169,7 +171,8 @@ struct ConsoleHandler {
         guard view.stat(of: node)?.czxid.description == shown else { throw Self.outcome(.badVersion) }
     }
 
-    /// The argument `entries` has a line `SCHEME:ID:RIGHTS` for each. The leader checks schemes and ids.
+    /// Parses the `entries` argument, which has one `SCHEME:ID:RIGHTS` line per ACL entry. The leader validates the
+    /// schemes and ids.
     private func acl(in request: HTTPRequest) throws(HTTPError) -> [ACL] {
         try (request.text(of: "entries") ?? "").split(separator: "\n").map { line throws(HTTPError) in
             let parts = line.split(separator: ":", omittingEmptySubsequences: false)

@@ -4,10 +4,11 @@ import ConclaveCore
 /// The console as a browser gets it: one page that loads nothing else. Its files are in `CConclaveConsole/Page`.
 package enum ConsolePage {
     package static let path = "/console"
-    /// For a browser that asks for the port's root.
+    /// The redirect to the console, sent to a browser that requests `/`.
     static let redirection = HTTPResponse(status: 302, type: "text/plain", headers: [("Location", path)])
 
-    /// The policy lets only this style and this script run, and makes every way from a string to markup an error.
+    /// The page with its style and script inlined. Its Content Security Policy allows only that style and script, and
+    /// uses Trusted Types to forbid turning strings into markup.
     static let response: HTTPResponse = {
         let style = String(cString: conclave_console_css())
         let lines = String(cString: conclave_console_js()).split(separator: "\n", omittingEmptySubsequences: false)

@@ -3,19 +3,20 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
 
-/// The console's first view. It tells no more than `srvr`, the metrics and `voting_view`, and so needs no identity.
+/// The console's overview of the ensemble. It discloses no more than `srvr`, the metrics and `voting_view` do, so it
+/// needs no authentication.
 final class EnsembleView {
     private static let changeLimit = 100
-    /// Five minutes of them are kept.
+    /// The interval between load samples. `sampleLimit` samples cover five minutes.
     private static let sampleMilliseconds: Int64 = 2_000
     private static let sampleLimit = 151
 
     private let context: AdminContext
     private let metrics: MetricsCollector
     private let peers: PeerWatch
-    /// Of this server's role, the oldest first.
+    /// The recent changes of this server's role, oldest first.
     private var changes = RingBuffer<(time: WallTime, event: ServerEvent)>()
-    /// Uptime, reads and transactions, the oldest first.
+    /// The load samples, oldest first. Each holds the uptime, the read count and the transaction count.
     private var samples = RingBuffer<[Int64]>()
 
     init(_ context: AdminContext, _ metrics: MetricsCollector) {
@@ -79,7 +80,8 @@ final class EnsembleView {
         let newest = report.leader.flatMap { asked[$0]?.zxid }
         let learners = context.server.learners
         let configuration = report.configuration
-        // If not even the leader answers, silence says more about the way to the client ports than about a server.
+        // If even the leader's client port is unreachable, the likely cause is the network path to the client ports. A
+        // failed probe then does not show that a server is down.
         let isBlind = report.leader.flatMap { asked[$0]?.mode } == .unreachable
         var (serving, unknown) = (Set<ServerID>(), Set<ServerID>())
         let rows = configuration.members.map { member -> JSONObject in

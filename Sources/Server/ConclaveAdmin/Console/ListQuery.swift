@@ -1,4 +1,5 @@
-/// What the arguments `find`, `sort` and `after` ask of a list. A minus before the order reverses it.
+/// The filter, sort order and page cursor of a list, from the arguments `find`, `sort` and `after`. A leading minus in
+/// `sort` reverses the order.
 struct ListQuery<Order: RawRepresentable<String> & CaseIterable> {
     var pattern = TextPattern([])
     var order: Order
@@ -24,7 +25,8 @@ extension ListQuery {
     }
 }
 
-/// A text to search for. The case of ASCII letters does not count. Source: Knuth, Morris and Pratt (1977); linear time.
+/// A substring search that ignores the case of ASCII letters and runs in linear time. Source: Knuth, Morris and Pratt
+/// (1977).
 struct TextPattern {
     private let bytes: [UInt8]
     /// For each prefix: the length of its longest proper prefix that is also its suffix.

@@ -3,7 +3,8 @@ import ConclaveReplica
 import ConclaveTree
 import RecipeLayouts
 
-/// The console's view of a node. Zxids and sessions are texts: browsers have no integers of 64 bits.
+/// The console's view of a node. Zxids and session ids are sent as strings, because JavaScript numbers cannot hold
+/// 64-bit integers.
 struct NodePages {
     private static let identityBytes = 1_024
     private static let previewBytes = 80
@@ -12,8 +13,9 @@ struct NodePages {
     let caller: AdminCaller
     let mayChange: Bool
 
-    /// With its children in the order of their creation.
-    /// - Parameter slot: of the first child that is wanted.
+    /// Describes a node and one page of its children, in creation order.
+    ///
+    /// - Parameter slot: The tree slot of the first child on the page.
     func page(_ path: NodePath, from slot: Int?) throws(HTTPError) -> JSONObject {
         let (view, limit) = (access.view(for: caller), AuthorizedTreeView.rowLimit)
         let node = try view.readableNode(at: path)
@@ -24,8 +26,8 @@ struct NodePages {
         ])
     }
 
-    /// With the children that a request searches for. If the node is missing, its name is searched for below the nearest
-    /// node above it.
+    /// Returns a step function that eventually describes a node and the children that match the request's search. If
+    /// the node does not exist, the search looks for its name below its nearest existing ancestor.
     func search(_ wanted: NodePath, _ request: HTTPRequest) throws(HTTPError) -> () throws(HTTPError) -> JSONObject? {
         var query = try ListQuery<NodeSearch.Order>(request)
         let path = nearest(to: wanted)
@@ -47,7 +49,7 @@ struct NodePages {
         }
     }
 
-    /// All of its data, whatever the size.
+    /// Returns the node's complete data, without the console's usual size limit.
     func download(_ path: NodePath) throws(HTTPError) -> HTTPResponse {
         let view = access.view(for: caller)
         let data = view.tree.data(of: try view.readableNode(at: path))

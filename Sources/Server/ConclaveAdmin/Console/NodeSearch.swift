@@ -3,8 +3,9 @@ import ConclaveTree
 
 /// Finds and sorts the children or all descendants of a node, a step at a time.
 ///
-/// The tree may change between steps. A node keeps its slot for life and each slot is looked at once, so what is there
-/// throughout is counted exactly once. A cursor in the list of siblings would be lost with its node.
+/// The tree may change between steps. A node keeps its storage slot for life and the search visits each slot once, so a
+/// node that exists throughout is counted exactly once. A cursor into the sibling list would not work, because it
+/// becomes invalid when its node is deleted.
 struct NodeSearch {
     enum Order: String, CaseIterable { case name, created, changed, size, children }
 
@@ -15,9 +16,11 @@ struct NodeSearch {
         let next: SortKey?
     }
 
-    /// The slots of so many children are listed at once. For more, the search passes all slots of the tree.
+    /// The maximum number of children whose slots are collected up front. For a node with more, the search scans all
+    /// slots of the tree.
     static let listedChildren = 4_096
-    /// Passing a slot, an ancestor or eight bytes of a name is one unit.
+    /// The work budget of one step. Visiting a slot, checking an ancestor or scanning eight bytes of a name costs one
+    /// unit.
     private static let unitsPerStep = 2_048
 
     private let path: NodePath
@@ -39,14 +42,15 @@ struct NodeSearch {
         ranking = query.ranking()
     }
 
-    /// - Returns: `nil` until the search is over.
+    /// Performs one step of the search. Returns the result after the last step, and `nil` before.
     mutating func advance(in view: AuthorizedTreeView) throws(HTTPError) -> Page? {
         let (tree, top) = (view.tree, try view.readableNode(at: path))
         let nameBytes = HTTPLimits.path.value
         var units = 0
         while passed < slotCount {
             guard units < Self.unitsPerStep else { return nil }
-            // Slots tend to be in the order of names and times, and the ranking is cheapest if the first come first.
+            // Slot order tends to match name and time order. Scan in the direction of the sort, because ranking is
+            // cheapest when the best entries arrive first.
             let index = query.isDescending ? slotCount - 1 - passed : passed
             (passed, units) = (passed + 1, units + 1)
             guard let node = tree.node(inSlot: slots.map { Int($0[index].rawValue) } ?? index),
@@ -66,7 +70,7 @@ struct NodeSearch {
         return Page(nodes: living.map(\.node), matches: ranking.count, skipped: skipped, next: next)
     }
 
-    /// Whether a client could come upon its name, listing children from the top down.
+    /// Returns whether a client could discover the node's name by listing children downward from `top`.
     private func isListed(_ node: NodeIndex, below top: NodeIndex, _ view: AuthorizedTreeView, _ units: inout Int)
         -> Bool
     {
@@ -79,7 +83,8 @@ struct NodeSearch {
         return false
     }
 
-    /// The same for all nodes that the caller may not read: their place must not tell their stat.
+    /// Returns the numeric sort key of a node. All unreadable nodes get the same key, so that their position in the
+    /// list does not leak their stat.
     private func number(of node: NodeIndex, _ view: AuthorizedTreeView) -> Int64 {
         switch query.order {
         case .name: 0

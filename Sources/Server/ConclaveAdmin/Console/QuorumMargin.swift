@@ -3,9 +3,9 @@ import ConclaveCore
 
 /// Whether an ensemble survives the failure of one more server.
 struct QuorumMargin: Equatable {
-    /// The servers of which each is needed for a quorum, even if all those serve of which nothing is known.
+    /// The servers whose individual failure would break the quorum, even if all servers of unknown state are serving.
     let critical: [ServerID]
-    /// Whether the servers that are known to serve can spare any one of them.
+    /// Whether the servers known to be serving would still form a quorum after any one of them failed.
     let isSafe: Bool
 
     init(_ configuration: EnsembleConfiguration, serving: Set<ServerID>, unknown: Set<ServerID>) {

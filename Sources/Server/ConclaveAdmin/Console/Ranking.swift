@@ -1,12 +1,13 @@
-/// One page of a sorted list whose entries come in any order. It keeps at most two pages in memory.
+/// Selects one page of a sorted list from entries that arrive in any order. It keeps at most two pages in memory.
 ///
-/// A page begins after a key, not at an offset: entries that come and go elsewhere do not shift it.
+/// A page starts after a key instead of at an offset, so insertions and deletions elsewhere in the list do not shift
+/// it.
 struct Ranking<Value> {
     private let isDescending: Bool
     private let start: SortKey?
     private let limit: Int
     private var kept: [(key: SortKey, value: Value)] = []
-    /// What comes after this key cannot reach the page.
+    /// Entries that sort after this key are discarded, because a full page of entries already precedes them.
     private var cutoff: SortKey?
     private var skipped = 0
     private(set) var count = 0
@@ -17,7 +18,8 @@ struct Ranking<Value> {
         self.limit = limit
     }
 
-    /// The key's text is copied if it is kept, so it may lie in the tree.
+    /// Offers an entry for the page. The key's text is copied if the entry is kept, so the caller may pass a slice of
+    /// the tree's storage.
     mutating func add(_ key: SortKey, _ value: Value) {
         count += 1
         if let start, !start.precedes(key, isDescending: isDescending) { return skipped += 1 }
@@ -28,7 +30,7 @@ struct Ranking<Value> {
         if kept.count == 2 * limit { trim() }
     }
 
-    /// - Returns: the page, how many entries come before it, and the start of the next one.
+    /// Returns the page, the number of entries before it, and the key after which the next page starts.
     mutating func finish() -> (values: [Value], skipped: Int, next: SortKey?) {
         trim()
         return (kept.map(\.value), skipped, count > skipped + kept.count ? kept.last?.key : nil)
@@ -42,9 +44,9 @@ struct Ranking<Value> {
     }
 }
 
-/// A place in a sorted list: by a number, then by the bytes of a text, then by an id that makes it unique.
+/// A key that sorts by a number, then by the bytes of a text, then by an id that breaks ties.
 struct SortKey {
-    /// A key has to fit into a request line.
+    /// The length to which the text is truncated, so that the key fits into an HTTP request line as a cursor.
     static let textBytes = 512
 
     let number: Int64
@@ -64,7 +66,7 @@ struct SortKey {
         self.init(number: number, text: bytes[...], id: id)
     }
 
-    /// The form in which it travels to the browser and back.
+    /// The key encoded as a page cursor, which the browser sends back to get the next page.
     var cursor: String { "\(number).\(id)" + text.map { "." + String($0, radix: 16) }.joined() }
 
     func precedes(_ other: SortKey, isDescending: Bool) -> Bool {

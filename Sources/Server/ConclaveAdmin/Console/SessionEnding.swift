@@ -2,7 +2,8 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTransport
 
-/// Ends a session for the super user. No ACL covers a session, and anybody can make up a digest identity.
+/// Closes a client's session from the console. Only the super user may do this, because sessions have no ACL and any
+/// caller can invent a digest identity.
 struct SessionEnding {
     private static let patienceMilliseconds: Int64 = 10_000
 
@@ -30,7 +31,8 @@ struct SessionEnding {
     }
 
     private func finish(_ code: ZooKeeperError.Code) -> HTTPError {
-        // A client that reconnects to this server in between takes the answer along.
+        // The reply to the close is lost if the session's client reconnects to this server meanwhile, so also count it
+        // as success if the session no longer exists.
         if code == .ok || context.server.role.hasQuorum && context.server.report(of: session) == nil {
             audit(.success)
             context.host.record(.logged(.info, "the super user at \(caller.address) has ended session \(session)"))

@@ -3,7 +3,8 @@ import ConclaveReplica
 import ConclaveTransport
 import ConclaveTree
 
-/// The console's view of the ensemble's sessions, for one request. Lists are made a session at a time.
+/// Builds the console's view of the ensemble's sessions for one request. Long lists are built incrementally, one
+/// session per step.
 struct SessionPages {
     private static let tableNodeLimit = 3
 
@@ -33,7 +34,7 @@ struct SessionPages {
         return summary.adding(["sessions": [row.object(nodeLimit: limit, view)], "watched": watched.map(\.text)])
     }
 
-    /// In the order of their ids.
+    /// Returns one page of sessions, sorted by id.
     func page(from offset: Int) -> JSONObject {
         let (view, limit) = (currentView, HTTPLimits.sessions.value)
         let all = context.server.sessions(limit: limit).sorted()
@@ -46,7 +47,7 @@ struct SessionPages {
 
     func search(_ query: ListQuery<SessionRow.Order>) -> () -> JSONObject? {
         var known = context.server.sessions(limit: HTTPLimits.listed.value)
-        // Only its own server knows a local session.
+        // A local session is known only to the server that hosts it, so include the sessions that other servers report.
         var foreign = context.server.options.localSessions ? listings.flatMap { $0.contacts.keys } : []
         var ranking: Ranking<SessionID> = query.ranking()
         var (page, rows) = (ranking.finish(), [JSONObject]())
@@ -71,7 +72,8 @@ struct SessionPages {
         }
     }
 
-    /// This server's connections, for the consoles of the others. The last line shows that the list is whole.
+    /// Returns a step function that lists this server's connections for the consoles of other servers. The final line
+    /// `end` shows that the list is complete.
     func connections() -> () -> HTTPResponse? {
         var (rest, body) = (context.server.connectedSessions(limit: HTTPLimits.sessions.value), [UInt8]())
         let showsWatches = caller.isAdmitted(context.server.options)
@@ -108,7 +110,7 @@ struct SessionPages {
     private func row(of session: SessionID, _ view: AuthorizedTreeView) -> SessionRow? {
         let report = context.server.report(of: session)
         var (server, newest) = (ownID, contact(of: session, report))
-        // A server may still have the connection that a client has left.
+        // Use the newest connection, because a server may still list a connection that the client has abandoned.
         for listing in listings {
             guard let other = listing.contacts[session], (other.since ?? 0) > (newest?.since ?? -1) else { continue }
             (server, newest) = (listing.server, other)

@@ -1,11 +1,12 @@
 import ConclaveCore
 import ConclaveTree
 
-/// All that a caller may know about a session. Search and order use nothing else, so they disclose nothing else.
+/// The details of a session that a caller is allowed to see. Searching and sorting use only these fields, so they
+/// cannot leak anything else.
 struct SessionRow {
     enum Order: String, CaseIterable { case id, server, client, idle, watches, nodes }
 
-    /// Of a node's data, which names the holder of a lock.
+    /// The number of bytes shown of each node's data. In a lock's node, the data identifies the holder.
     private static let previewBytes = 80
 
     let id: SessionID
@@ -14,7 +15,7 @@ struct SessionRow {
     let isHere: Bool
     let contact: SessionContact?
     let identities: [String]?
-    /// Sorted by path; at most one more than ``AuthorizedTreeView/rowLimit``.
+    /// The session's ephemeral nodes, sorted by path. There are at most ``AuthorizedTreeView/rowLimit`` + 1.
     let nodes: [(path: NodePath, node: NodeIndex)]
 
     func matches(_ pattern: TextPattern, _ view: AuthorizedTreeView) -> Bool {

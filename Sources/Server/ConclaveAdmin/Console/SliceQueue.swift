@@ -2,10 +2,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// Does long reads of the console between the clients' requests. All jobs share one slice of each turn of the loop, so
-/// more of them make each other slower, and not the clients.
+/// Interleaves the console's long-running reads with client requests. All jobs share one time slice per iteration of
+/// the event loop, so additional jobs slow down each other but not the clients.
 final class SliceQueue {
-    /// Does a little of the work, and returns the answer at the end. It must not keep the tree.
+    /// Performs a small part of a job, and returns the response once the job is complete. A step must not keep a
+    /// reference to the tree.
     typealias Step = () throws(HTTPError) -> HTTPResponse?
 
     private static let slice = Duration.microseconds(500)
@@ -21,14 +22,15 @@ final class SliceQueue {
         if jobs.count == 1 { context.repeating(everyMilliseconds: 0) { [weak self] in self?.work() ?? true } }
     }
 
-    /// - Returns: whether no job is left.
+    /// Runs the jobs round-robin for one time slice. Returns whether all of them have finished.
     private func work() -> Bool {
         let end = SystemClock.now().advanced(by: Self.slice)
         repeat {
             let job = jobs.removeFirst()
             guard job.connection.isOpen else { continue }
             do throws(HTTPError) {
-                // A tree that is being replaced lacks the ACLs that close a path.
+                // A server that is not serving may be replacing its tree, and an incomplete tree may lack the ACLs that
+                // hide a path.
                 guard context.server.role != .none else { throw HTTPError(503, "this server has stopped serving") }
                 if let response = try job.step() { job.connection.respond(response) } else { jobs.append(job) }
             } catch {

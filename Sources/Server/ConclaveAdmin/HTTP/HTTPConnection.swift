@@ -4,11 +4,12 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// One connection of an ``HTTPPort``. It has one request at a time, and reads the next when the answer has left.
+/// A connection to an ``HTTPPort``. It handles one request at a time, and reads the next only after the response has
+/// been sent.
 final class HTTPConnection: ConnectionDelegate {
     private enum State {
         case awaitingRequest
-        /// It is the handler's turn. Nothing is read, and no time runs.
+        /// The handler is working on the request. Reading is paused and the idle timer is off.
         case handling
         case awaitingBody((_ part: [UInt8], _ isLast: Bool) -> Void)
         case sending(then: () -> Void)
@@ -17,15 +18,15 @@ final class HTTPConnection: ConnectionDelegate {
 
     let peer: SocketAddress?
     let tls: TLSEngine?
-    /// The id of its certificate, or why that does not count.
+    /// The identity in the peer's certificate, or the reason why the certificate was not accepted.
     var identity: Result<String, SecurityError>?
-    /// Those that the audit log has last been told of.
+    /// The identities last recorded as a login in the audit log for this connection.
     var loggedIdentities: [Identity] = []
-    /// Since when it has been the peer's turn; `nil` while it is the handler's.
+    /// When the connection started waiting for the peer, or `nil` while the handler is working.
     private(set) var idleSince: Instant?
     /// Called if the connection ends before the present request is answered in full.
     var onAbort: (() -> Void)?
-    /// What the command `files` keeps open for the peer.
+    /// The files that the `files` command holds open for this peer.
     var files: ServedFiles?
 
     private let port: HTTPPort
@@ -62,13 +63,13 @@ final class HTTPConnection: ConnectionDelegate {
         send(response.body) { self.endAnswer() }
     }
 
-    /// Sends the head. ``send(_:then:)`` and ``endAnswer()`` follow.
+    /// Sends the status line and headers. Call ``send(_:then:)`` and ``endAnswer()`` next.
     func beginAnswer(_ response: HTTPResponse, length: Int) {
         closes = closes || decoder.isInBody
         link?.send(response.head(length: length, closes: closes))
     }
 
-    /// - Parameter next: called when the system has taken the bytes.
+    /// Sends part of the response body, and calls `next` once the kernel has accepted the bytes.
     func send(_ bytes: [UInt8], then next: @escaping () -> Void) {
         if wantsBody { link?.send(bytes) }
         link?.flush()
@@ -80,14 +81,14 @@ final class HTTPConnection: ConnectionDelegate {
         onAbort = nil
         guard !closes else { return finish() }
         guard !decoder.isEmpty else { return enter(.awaitingRequest) }
-        // Clients of the server have their turn between requests that came together.
+        // Yield between pipelined requests, so that the event loop can serve ZooKeeper clients.
         port.loop.schedule(at: port.loop.now.advanced(byMilliseconds: 1)) { [weak self] in
             self?.enter(.awaitingRequest)
             self?.decode()
         }
     }
 
-    /// Hands the next part of the body to a reader, once.
+    /// Calls `reader` once, with the next part of the request body.
     func readBody(_ reader: @escaping (_ part: [UInt8], _ isLast: Bool) -> Void) {
         if awaitsLeave { link?.send(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)) }
         awaitsLeave = false
@@ -95,7 +96,7 @@ final class HTTPConnection: ConnectionDelegate {
         decode()
     }
 
-    /// Hands the whole body to a reader, or refuses the request.
+    /// Calls `reader` with the whole request body, or responds with status 413 if the body exceeds `limitBytes`.
     func readBody(limitBytes: Int, after start: [UInt8] = [], _ reader: @escaping ([UInt8]) -> Void) {
         readBody { [self] part, isLast in
             let body = start + part
@@ -169,7 +170,8 @@ final class HTTPConnection: ConnectionDelegate {
         link?.finish()
     }
 
-    /// The time runs from here, not from the last byte: a peer that drips gains nothing.
+    /// Changes state and restarts the idle timer. The timer runs from the state change instead of from the last byte,
+    /// so a peer cannot extend it by trickling bytes.
     private func enter(_ next: State) {
         if let timer { port.loop.cancel(timer) }
         (timer, idleSince) = (nil, nil)

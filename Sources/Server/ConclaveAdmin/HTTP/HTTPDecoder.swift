@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Cuts requests and their bodies out of a stream. After an error the stream is of no use.
+/// Parses HTTP requests and their bodies from a byte stream. After an error, the rest of the stream cannot be parsed.
 ///
 /// Source: RFC 9112, sections 6 and 7.
 struct HTTPDecoder {
@@ -16,7 +16,7 @@ struct HTTPDecoder {
     private var state = State.head
     private var buffer: ArraySlice<UInt8> = []
     private var lines: [[UInt8]] = []
-    /// Of the head, or of what stands between two chunks.
+    /// The bytes consumed so far of the request line and headers, or of the framing between two chunks.
     private var lineBytes = 0
 
     /// Whether a part of the last request's body has not been taken.
@@ -25,7 +25,7 @@ struct HTTPDecoder {
 
     mutating func append(_ bytes: [UInt8]) { buffer = (Array(buffer) + bytes)[...] }
 
-    /// `nil` until its head is whole.
+    /// Returns the next request, or `nil` until its request line and all its headers have arrived.
     mutating func nextRequest() throws(HTTPError) -> HTTPRequest? {
         while let line = try nextLine() {
             guard line.isEmpty else {
@@ -40,14 +40,15 @@ struct HTTPDecoder {
         return nil
     }
 
-    /// What has come of the body since the last call.
+    /// Returns the body bytes that have arrived since the last call.
     mutating func takeBody() throws(HTTPError) -> [UInt8] {
         var body: [UInt8] = []
         while let next = try step(&body) { state = next }
         return body
     }
 
-    /// `nil` if there is nothing to do.
+    /// Decodes the next piece of the body and returns the new state. Returns `nil` if the body is complete or more
+    /// input is needed.
     private mutating func step(_ body: inout [UInt8]) throws(HTTPError) -> State? {
         switch state {
         case .head: return nil

@@ -73,7 +73,7 @@ package enum HTTPLimits {
         "searches of the console that run at once", 16, .items, beyond: "Status 429. The page tries again.",
         reason: "They share half a millisecond of each turn of the server's loop.")
 
-    /// For the page of all limits.
+    /// The limits above, grouped for the generated page docs/Limits.md.
     package static let all: [(title: String, limits: [Limit])] = [
         (
             "Admin port and console",

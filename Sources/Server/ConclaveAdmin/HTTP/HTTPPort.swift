@@ -4,7 +4,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// The listening sockets of one HTTP port, and its keys.
+/// The listening sockets and TLS credentials of one HTTP port.
 package struct HTTPListener: Sendable {
     package let sockets: [Socket]
     package let tls: TLSSource?
@@ -19,14 +19,15 @@ package struct HTTPListener: Sendable {
     }
 }
 
-/// A connection after its handshake, with the id of its certificate or the reason why that does not count.
+/// A connection that has completed its handshake, with the identity in the peer's certificate or the reason why the
+/// certificate was not accepted.
 package typealias AdmittedSocket = (socket: Socket, tls: TLSEngine?, identity: Result<String, SecurityError>?)
 
 /// Accepts HTTP connections on the server's loop, and hands their requests to a handler.
 final class HTTPPort {
-    /// Answers now or later, or throws.
+    /// Handles a request by responding on the connection, immediately or later, or by throwing an error.
     typealias Handler = (HTTPRequest, HTTPConnection) throws(HTTPError) -> Void
-    /// Decides what becomes of a handshake; `nil` if its socket is closed.
+    /// Accepts or rejects a connection after its TLS handshake. Returns `nil` if the socket has been closed.
     typealias Admission = (TLSHandshake.Outcome, SocketAddress?) -> AdmittedSocket?
 
     let loop: EventLoop
@@ -94,7 +95,7 @@ final class HTTPPort {
     }
 
     private func serve(_ admitted: AdmittedSocket, _ peer: SocketAddress?) {
-        // It fails for a socket that the peer has reset already, and has closed it then.
+        // The initialiser fails if the peer has already reset the connection, and closes the socket in that case.
         guard let connection = try? HTTPConnection(admitted.socket, peer: peer, tls: admitted.tls, port: self) else {
             return
         }

@@ -4,7 +4,7 @@ struct HTTPRequest {
     let path: String
     private let isOld: Bool
     private var arguments: [(name: String, value: [UInt8])] = []
-    /// By their names in lower case; those that come twice are joined by commas.
+    /// The header values, keyed by lower-case name. The values of a repeated header are joined with commas.
     private var headers: [String: String] = [:]
 
     init(lines: [[UInt8]]) throws(HTTPError) {
@@ -36,14 +36,14 @@ struct HTTPRequest {
     }
     func text(of argument: String) -> String? { texts(of: argument).first }
 
-    /// `nil` if the argument is absent.
+    /// Returns a query argument as a number, or `nil` if the argument is absent.
     func number(_ argument: String) throws(HTTPError) -> Int32? {
         guard let text = text(of: argument) else { return nil }
         guard let number = Int32(text) else { throw HTTPError(400, "\(argument) must be a whole number") }
         return number
     }
 
-    /// `GET` stands for `HEAD` too.
+    /// Throws status 405 unless the request uses the method `wanted`. `HEAD` is accepted in place of `GET`.
     func require(_ wanted: String) throws(HTTPError) {
         guard method != wanted, (method, wanted) != ("HEAD", "GET") else { return }
         throw HTTPError(405, "this address takes \(wanted)", headers: [("Allow", wanted)])
@@ -76,12 +76,12 @@ struct HTTPRequest {
 }
 
 extension String {
-    /// What is not UTF-8 becomes U+FFFD.
+    /// Decodes UTF-8, replacing invalid sequences with U+FFFD.
     package init(bytes: some Collection<UInt8>) { self.init(decoding: bytes, as: UTF8.self) }
 }
 
 extension Int {
-    /// A number without a sign.
+    /// Parses ASCII digits. A leading sign is rejected.
     package init?(digits: some Collection<UInt8>, radix: Int = 10) {
         guard digits.allSatisfy({ $0 >= UInt8(ascii: "0") }) else { return nil }
         self.init(String(bytes: digits), radix: radix)

@@ -1,6 +1,7 @@
-/// An answer. Its headers never hold text of a request.
+/// An HTTP response. Its headers are not escaped, so they must never contain text from a request.
 struct HTTPResponse: Sendable {
-    /// What a browser may do with an answer: nothing but show it, and not inside another page.
+    /// The default Content Security Policy. A browser may display the response, but may not load or run anything from
+    /// it, or embed it in another page.
     static let closedPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
     var status = 200
@@ -36,7 +37,7 @@ struct HTTPResponse: Sendable {
     ]
 }
 
-/// Why a request is not carried out.
+/// The status and message with which a request is rejected.
 struct HTTPError: Error {
     let status: Int
     let message: String?

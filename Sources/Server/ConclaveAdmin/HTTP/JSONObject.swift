@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// What can stand in an answer of the admin port.
+/// A value that can be encoded in a JSON response of the admin port.
 protocol JSONValue: Sendable {
     var json: JSON { get }
 }
 
-/// Collects the members of an answer, in their order.
+/// A builder for a JSON object that keeps its members in insertion order.
 struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral {
     private var members: [(key: String, value: JSON)]
 
@@ -33,6 +33,6 @@ extension Optional: JSONValue where Wrapped: JSONValue { var json: JSON { self?.
 extension Array: JSONValue where Element: JSONValue { var json: JSON { .array(map(\.json)) } }
 
 extension Double: JSONValue {
-    /// With one to four decimals, as Apache's server prints averages.
+    /// The number rounded to at most four decimals, which is how Apache's server prints averages.
     var json: JSON { .number(isFinite ? (self * 10_000).rounded() / 10_000 : 0) }
 }

@@ -2,12 +2,13 @@ import ConclaveSystem
 
 /// Keeps pages of other sites from using a port through an operator's browser.
 ///
-/// Such a page can send requests to the port, and it can make its own name lead here (DNS rebinding). `Origin` and
-/// `Sec-Fetch-Site` show the first, `Host` shows the second. Agents on the network may use any name.
+/// Such a page can send cross-origin requests, which the `Origin` and `Sec-Fetch-Site` headers reveal. It can also
+/// point its own host name at this server (DNS rebinding), which the `Host` header reveals. Non-browser clients on the
+/// network, such as monitoring agents, may use any host name.
 struct OriginRules {
     private let names: Set<String>
 
-    /// - Parameter names: of this server, besides `localhost` and numeric addresses.
+    /// - Parameter names: This server's host names, in addition to `localhost` and numeric addresses.
     init(names: [String]) { self.names = Set(names.map { $0.lowercased() } + ["localhost"]) }
 
     func check(_ request: HTTPRequest, isOnLoopback: Bool) throws(HTTPError) {

@@ -1,17 +1,19 @@
 import ConclaveCore
 import ConclaveReplica
 
-/// The answers to liveness and readiness probes. They come from the server's loop, so a loop that hangs gives none.
+/// Decides the results of liveness and readiness probes. Probes are answered on the server's event loop, so they get no
+/// response if the loop hangs.
 struct Health {
-    /// A single write to the disk that takes so long counts as stuck.
+    /// The number of ticks after which a single disk write counts as stuck.
     static let stuckTicks: Int64 = 30
-    /// How long a new server looks for a leader before it takes an absent voter for the reason.
+    /// How long a newly started server looks for a leader before it assumes that the election is waiting for a voter
+    /// that has not started.
     static let searchMilliseconds: Int64 = 2_000
 
     var role: ServingRole
     var tickMilliseconds: Int64
     var uptimeMilliseconds: Int64 = 0
-    /// The age of the write that the disk is busy with.
+    /// How long the current disk write has been running.
     var writeMilliseconds: Int64 = 0
     var knowsLeader = false
     var isHealing = false
@@ -19,15 +21,16 @@ struct Health {
     /// Whether a voter with a higher id accepts no connection.
     var missesLaterVoter = false
 
-    /// Why a restart might help; `nil` if it would not.
+    /// The reason why the server should be restarted, or `nil` if it is live.
     var livenessFailure: String? {
         guard writeMilliseconds > Self.stuckTicks * tickMilliseconds else { return nil }
         return "a write to the disk has not returned for \(writeMilliseconds) ms"
     }
 
-    /// Why clients should go elsewhere; `nil` if they are served.
+    /// Returns the reason why clients should use another server, or `nil` if this server is ready.
     ///
-    /// - Parameter isOrdered: later servers start only when this one is ready, so it must not wait for them.
+    /// - Parameter isOrdered: Whether servers with higher ids are started only after this one is ready. Readiness must
+    ///   then not depend on those servers.
     func readinessFailure(isOrdered: Bool) -> String? {
         if let livenessFailure { return livenessFailure }
         if role == .leader, !leaderServesClients, !isOrdered { return "the leader serves no clients (leaderServes)" }

@@ -3,11 +3,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSystem
 
-/// `/livez` and `/readyz`, on both HTTP ports and for everybody.
+/// Serves `/livez` and `/readyz` on the admin port and the metrics port, without authentication.
 struct HealthHandler {
     let context: AdminContext
 
-    /// `nil` for any other path.
+    /// Returns the response to a health probe, or `nil` if the request is for another path.
     func response(to request: HTTPRequest) throws(HTTPError) -> HTTPResponse? {
         let failure: String?
         switch request.path {

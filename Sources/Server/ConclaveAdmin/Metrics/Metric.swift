@@ -1,22 +1,23 @@
 import ConclaveCore
 import ConclaveReplica
 
-/// One thing that a server measures, in the forms of `mntr` and of Prometheus.
+/// A server metric, which can be formatted for `mntr` and for Prometheus.
 struct Metric {
     enum Value {
         case text(String)
         case gauge(any JSONValue)
         case counter(any JSONValue)
-        /// With percentiles of what has happened since an earlier copy, if one is given. `mntr` lacks those of a brief one.
+        /// A histogram of durations. If `since` holds an earlier copy of the histogram, percentiles cover the samples
+        /// added after that copy. With `isBrief`, `mntr` omits the percentiles.
         case durations(Histogram, since: Histogram?, isBrief: Bool = false)
     }
 
     let name: String
     let value: Value
-    /// One line, without a backslash.
+    /// The help text for Prometheus. It is not escaped, so it must be one line without backslashes.
     let help: String
     private var labels = ""
-    /// Its name in `mntr` and `monitor`, which have no labels; `nil` if it is left out there.
+    /// The metric's name in `mntr` and `monitor`, which have no labels, or `nil` if those commands omit the metric.
     private var key: String?
 
     init(_ name: String, _ value: Value, _ help: String) {
@@ -26,15 +27,17 @@ struct Metric {
         key = name
     }
 
-    /// One gauge of several with this name, which must follow each other.
-    /// - Parameter text: never a user's, so it needs no escapes.
+    /// Returns this gauge with a Prometheus label. Gauges that share a name must be adjacent in the list of metrics.
+    ///
+    /// - Parameter text: The label's value. It is not escaped, so it must not come from a user.
     func labelled(_ label: String, _ text: String, key: String? = nil) -> Metric {
         var metric = self
         (metric.labels, metric.key) = ("{\(label)=\"\(text)\"}", key)
         return metric
     }
 
-    /// For `mntr` and `monitor`. Only averages have decimals: Telegraf stores other numbers as integers.
+    /// The key-value pairs for `mntr` and `monitor`. Among durations only averages have decimals, because Telegraf
+    /// stores the other numbers as integers.
     var entries: [(key: String, value: any JSONValue)] {
         guard let key else { return [] }
         switch value {
@@ -58,7 +61,8 @@ struct Metric {
         return entries
     }
 
-    /// Its type for Prometheus, and its lines behind the name; `nil` for a text.
+    /// The metric's Prometheus type, and the part of each sample line that follows the name. It is `nil` for a text
+    /// metric.
     fileprivate var samples: (type: String, lines: [String])? {
         switch value {
         case .text: return nil
@@ -80,8 +84,9 @@ extension [Metric] {
 
     var object: JSONObject { flatMap(\.entries).reduce(into: [:]) { $0.add([$1.key: $1.value]) } }
 
-    /// Prometheus' text format 0.0.4.
-    /// - Parameter names: of the metrics or samples that are wanted; empty for all.
+    /// Formats the metrics in Prometheus' text format 0.0.4.
+    ///
+    /// - Parameter names: The metrics or samples to include. An empty set includes all.
     func exposition(of names: Set<String> = []) -> String {
         var (text, last) = ("", "")
         for metric in self {
@@ -99,6 +104,6 @@ extension [Metric] {
 }
 
 extension JSONValue {
-    /// Without quotes.
+    /// The value as text, without the quotes that JSON puts around strings.
     fileprivate var plain: String { self as? String ?? json.text }
 }

@@ -7,17 +7,18 @@ import ConclaveTLS
 import ConclaveTree
 import RecipeLayouts
 
-/// Every metric of a server at one moment. The names are Apache's, but for those that begin with `conclave_` or `process_`.
+/// All metrics of a server at one moment. The names are Apache ZooKeeper's, except those that begin with `conclave_` or
+/// `process_`.
 ///
-/// It does no I/O, and its cost does not grow with nodes, watches or connections. A new metric needs a cause in
-/// `Tests/Interop/interop/metric_causes.py`.
+/// Building the table does no I/O, and its cost does not grow with nodes, watches or connections. Every new metric
+/// needs a scenario that changes its value in `Tests/Interop/interop/metric_causes.py`.
 struct MetricTable {
     let context: AdminContext
     let server: ServerInspector
-    /// The counts from which percentiles begin.
+    /// The histograms as they were at the start of the percentile window.
     let earlier: ServerMetrics
     let earlierSyncs: Histogram
-    /// Each is `nil` until it has been measured.
+    /// `recipes`, `disk` and `process` are each `nil` until their first measurement has finished.
     let recipes: [RecipeKind: RecipeSurvey.Total]?
     let disk: DiskUsage?
     let process: ProcessStatistics?
@@ -60,7 +61,7 @@ struct MetricTable {
 
     private var lags: [Metric] {
         guard server.role == .leader else { return [] }
-        // A follower that has dialled again may be there twice.
+        // A follower that has reconnected may be listed twice, so keep its highest zxid.
         let newest = Dictionary(server.learners.filter { !$0.isObserver }.map { ($0.id, $0.lastZxid) }) { max($0, $1) }
         return newest.sorted { $0.key < $1.key }.map { id, zxid in
             var status = ServerStatus(mode: .follower)
@@ -151,7 +152,7 @@ struct MetricTable {
                 "watch_count", .gauge(server.watches.entryCount),
                 "Watches of this server's clients. A persistent watch counts twice, unless it is recursive."),
             Metric("uptime", .gauge(context.uptimeMilliseconds), "Milliseconds since the server started."),
-            // As with the nodes, the reference counts the root's name twice.
+            // Add one byte to match Apache ZooKeeper, which counts the root under two names.
             Metric(
                 "approximate_data_size", .gauge(server.tree.approximateDataSize + 1),
                 "Bytes of all paths and data in the tree."),
@@ -254,7 +255,8 @@ struct MetricTable {
 
     private var durations: [Metric] {
         let (now, storage) = (server.metrics, context.host.storageStatistics)
-        // A transaction is applied in the step that commits it: no time passes, and only the counts tell something.
+        // A transaction is applied in the same step that commits it, so these durations are always zero and only their
+        // counts are meaningful.
         let own = { (counted: ServerMetrics) in Histogram(zeros: counted.updates.count) }
         let foreign = { (counted: ServerMetrics) in Histogram(zeros: counted.applied - counted.updates.count) }
         return [
@@ -339,7 +341,7 @@ struct MetricTable {
         return metrics
     }
 
-    /// Sums without paths: metrics ask for no identity.
+    /// The totals for each kind of recipe. They contain no paths, because metrics are served without authentication.
     private var ofRecipes: [Metric] {
         guard let recipes else { return [] }
         return RecipeKind.contended.flatMap { kind in

@@ -5,13 +5,14 @@ import ConclaveTransport
 import ConclaveTree
 import RecipeLayouts
 
-/// Gathers what a ``MetricTable`` needs and one turn of the loop cannot give: windows, recipes, disk and process.
+/// Collects the inputs of a ``MetricTable`` that take more than one iteration of the event loop: percentile windows,
+/// recipe totals, and disk and process statistics.
 final class MetricsCollector {
-    /// Percentiles cover the last one to two of these.
+    /// The interval at which the percentile window advances. Percentiles cover the last one to two intervals.
     private static let windowMilliseconds: Int64 = 60_000
 
     private let context: AdminContext
-    /// The counts from which percentiles begin.
+    /// The histograms as they were at the start of the percentile window.
     private(set) var earlier = ServerMetrics()
     private var earlierSyncs = Histogram()
     let disk: Sampler<DiskUsage>
@@ -25,7 +26,7 @@ final class MetricsCollector {
         process = Sampler(on: context.loop) { .current() }
     }
 
-    /// Moves the window of the percentiles from now on.
+    /// Starts the timer that advances the percentile window.
     func start() {
         var (last, lastSyncs) = (ServerMetrics(), Histogram())
         context.repeating(everyMilliseconds: Self.windowMilliseconds) { [unowned self] in
@@ -35,8 +36,7 @@ final class MetricsCollector {
         }
     }
 
-    /// Measures disk and process off the loop.
-    /// - Parameter done: is not called if the server ends first.
+    /// Updates the disk and process statistics outside the event loop, then calls `done` unless the server has stopped.
     func refresh(then done: @escaping () -> Void) {
         disk.refresh { [weak process, context] in process?.refresh { if !context.isClosed { done() } } }
     }
@@ -49,14 +49,16 @@ final class MetricsCollector {
         }
     }
 
-    /// The last whole survey; `nil` before the first has ended. Begins the next one, which in a small tree ends at once.
+    /// Returns the last completed scan for recipes, or `nil` if none has completed. Also starts the next scan if it is
+    /// due; for a small tree, that scan completes within this call.
     func recipes() -> RecipeSurvey? {
         let begun = context.loop.now
         guard begun >= nextSurvey else { return survey }
         nextSurvey = .distantFuture
         var next = RecipeSurvey()
         context.repeating(everyMilliseconds: 1) { [unowned self] in
-            // A tree that is being replaced is not whole.
+            // Discard the scan if the server is not serving, because its tree may be incomplete while it is being
+            // replaced.
             let isServing = context.server.role != .none
             if isServing, !next.advance(in: context.server.tree, at: context.host.moment.wall) { return false }
             survey = isServing ? next : nil

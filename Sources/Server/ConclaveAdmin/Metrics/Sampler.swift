@@ -2,18 +2,18 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveTransport
 
-/// Takes a measurement that may block, off the loop and one at a time. Lives on the loop.
+/// Runs a blocking measurement on a separate thread, one at a time. Use this class only on the event loop.
 ///
-/// Metrics matter most when a disk stands still, so nobody waits for a measurement longer than the patience.
+/// Metrics matter most when a disk hangs, so callers wait for a measurement only until a timeout.
 final class Sampler<Value: Sendable> {
     private enum State {
         case idle
-        /// With one waiter for each connection that has asked.
+        /// A measurement is running. `waiters` has one callback for each connection that needs the result.
         case measuring(TimerToken, waiters: [() -> Void])
         case overdue
     }
 
-    /// `nil` until the first measurement has ended.
+    /// The latest result, or `nil` until the first measurement has finished.
     private(set) var last: Value?
     private let loop: EventLoop
     private let patienceMilliseconds: Int64
@@ -26,12 +26,12 @@ final class Sampler<Value: Sendable> {
         self.measure = measure
     }
 
-    /// - Parameter done: called once, when ``last`` is new or the patience is over.
+    /// Requests a measurement. Calls `done` once, when ``last`` has been updated or the timeout has passed.
     func refresh(then done: @escaping () -> Void) {
         switch state {
         case .overdue: done()
         case .measuring(let timer, var waiters):
-            // Lets go of the array, so that it grows in place.
+            // Drop the state's reference to the array, so that appending does not copy it.
             state = .idle
             waiters.append(done)
             state = .measuring(timer, waiters: waiters)
@@ -47,7 +47,7 @@ final class Sampler<Value: Sendable> {
             self?.last = value
             self?.enter(.idle)
         }
-        // Without a thread the last measurement has to do.
+        // If no thread can be started, the caller falls back to the previous measurement.
         let thread = try? ThreadHandle(name: "conclave-sample") {
             [loop, measure, finish = LoopConfined(finish, on: loop)] in
             let value = measure()

@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// Where a server has its admin port. It tells that in `srvr`: `Admin port: 8080 https loopback console`.
+/// A server's admin port, as advertised in its reply to `srvr`: `Admin port: 8080 https loopback console`.
 struct AdminEndpoint: Equatable, Sendable {
     let port: UInt16
     let demandsTLS: Bool
     let isOnLoopback: Bool
     let hasConsole: Bool
 
-    /// `nil` without an admin port.
+    /// Returns `nil` if the server has not opened an admin port.
     init?(_ http: HTTPSettings) {
         guard let port = http.opened.admin.flatMap(UInt16.init(exactly:)) else { return nil }
         self.port = port
@@ -29,6 +29,6 @@ struct AdminEndpoint: Equatable, Sendable {
         "\(port) \(demandsTLS ? "https" : "http")\(isOnLoopback ? " loopback" : "")\(hasConsole ? " console" : "")"
     }
 
-    /// Whether the console's routes can be asked at the host by which the server is known here.
+    /// Returns whether the server's console is enabled and can be reached through the address `host`.
     func servesConsole(at host: String) -> Bool { hasConsole && (!isOnLoopback || HostText.isLoopback(host)) }
 }

@@ -3,16 +3,16 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTransport
 
-/// Asks the other members for their connections while somebody looks at the sessions.
+/// Polls the other servers for their client connections while a user has the console's sessions view open.
 ///
-/// It asks without credentials, so each server tells what its own rules let this machine see: at its admin port if `srvr`
-/// names one, otherwise with `cons`.
+/// The requests carry no credentials, so each server returns what its own access rules allow this machine to see. They
+/// go to a server's admin port if its reply to `srvr` advertises one, and use `cons` otherwise.
 final class PeerSessions {
     enum State: String {
-        /// The first answer is awaited.
+        /// The server has not replied yet.
         case asking
         case complete
-        /// From `cons`, which has no watches and no last contact.
+        /// The listing came from `cons`, which reports neither watch counts nor idle times.
         case brief
         case refused, unreachable, notServing, noAddress, tooMany
     }
@@ -27,7 +27,7 @@ final class PeerSessions {
     static let route = "connections"
 
     private static let roundMilliseconds: Int64 = 1_500
-    /// Older answers are not shown.
+    /// The age after which a cached reply is discarded.
     private static let keptMilliseconds: Int64 = 15_000
     private static let linesPerTurn = 100
 
@@ -37,8 +37,10 @@ final class PeerSessions {
 
     init(_ context: AdminContext) { self.context = context }
 
-    /// The latest answer of each other member. Asks again where that is due.
-    /// - Parameter includesLoopback: a server on this machine may tell this one what it hides from other machines.
+    /// Returns the latest listing from each other server, and requests new ones where they are due.
+    ///
+    /// - Parameter includesLoopback: Whether to include servers reached over loopback. Such servers may disclose
+    ///   details to this server that they hide from remote callers.
     func listings(includesLoopback: Bool) -> [Listing] {
         guard let report = context.server.ensemble else { return [] }
         let (now, members) = (context.loop.now, report.configuration.members)
@@ -61,7 +63,7 @@ final class PeerSessions {
             guard let connections = status.connections else {
                 return keep(Listing(server: id, state: status.mode == .looking ? .notServing : .unreachable))
             }
-            // A server answers `cons` in one piece, while its clients wait.
+            // Skip a server with many connections, because it blocks its clients while it builds the reply to `cons`.
             guard connections <= HTTPLimits.sessions.value else { return keep(Listing(server: id, state: .tooMany)) }
             guard let admin = status.admin, admin.servesConsole(at: host), !admin.demandsTLS else {
                 return askWord(id, host, port)

@@ -3,10 +3,11 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTransport
 
-/// Asks the other members `srvr` while somebody looks at the console: a follower knows nothing of them otherwise.
+/// Polls the other servers with `srvr` while a user has the console open. A follower has no other way to learn their
+/// state.
 final class PeerWatch {
     private static let roundMilliseconds: Int64 = 1_000
-    /// Older answers are not shown.
+    /// The age after which the results of a polling round are no longer shown.
     private static let keptMilliseconds: Int64 = 6_000
 
     private let loop: EventLoop
@@ -15,7 +16,8 @@ final class PeerWatch {
 
     init(loop: EventLoop) { self.loop = loop }
 
-    /// What all said at one moment, this server included. Begins the next round if it is due.
+    /// Returns the status of all servers, including this one, from the last polling round. Starts the next round if it
+    /// is due.
     func statuses(of report: ReplicaReport, own: ServerStatus, clientPort: Int?) -> [ServerID: ServerStatus] {
         let age = last.map { loop.now.milliseconds(since: $0.asked) } ?? .max
         if awaited == 0, age >= Self.roundMilliseconds, let clientPort { ask(report, own, clientPort) }
@@ -32,7 +34,7 @@ final class PeerWatch {
             WordProbe.ask("srvr", host: host, port: port, on: loop, timeoutMilliseconds: Self.roundMilliseconds) {
                 [self] answer in
                 var status = ServerStatus(answer)
-                // One of them is the probe's.
+                // Do not count the probe's own connection.
                 status.connections = status.connections.map { max(0, $0 - 1) }
                 statuses[member.id] = status
                 awaited -= 1
@@ -41,14 +43,15 @@ final class PeerWatch {
         }
     }
 
-    /// Where the list names no port for clients, a server with a host of its own is taken to have the same as this one.
+    /// Returns a member's client address. If the configuration gives no client port, a member that is alone on its host
+    /// is assumed to use the same port as this server.
     static func address(of member: EnsembleMember, among all: [EnsembleMember], ownPort: Int) -> (String, UInt16)? {
         guard let host = member.addresses.first?.host else { return nil }
         let isAlone = all.count { $0.addresses.first?.host == host } == 1
         guard let port = (member.clientPort ?? (isAlone ? ownPort : nil)).flatMap(UInt16.init(exactly:)) else {
             return nil
         }
-        // Another machine's loopback would be this server itself.
+        // Ignore a remote member's loopback address, because connecting to it would reach this machine instead.
         let named = member.clientHost.flatMap {
             HostText.isWildcard($0)
                 || HostText.isLoopback($0) && !HostText.isLoopback(host) ? nil : $0

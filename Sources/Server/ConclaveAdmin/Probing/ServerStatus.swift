@@ -2,15 +2,16 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
 
-/// What a server of any make says to `srvr`. A value is `nil` where it says nothing that makes sense.
+/// The parsed reply to `srvr` from any ZooKeeper implementation. A property is `nil` if its field is missing or
+/// malformed.
 package struct ServerStatus: Sendable {
     package enum Mode: Equatable, Sendable, CustomStringConvertible {
         case standalone, leader, follower, observer, readOnly, looking
-        /// As its leader sees it.
+        /// The states of a follower or observer that only its leader can report.
         case catchingUp, notConnected
-        /// It has not said its mode; ``ServerStatus/problem`` may tell why.
+        /// The server did not report a mode. ``ServerStatus/problem`` may give the reason.
         case unreachable, unknown
-        /// A word that only another make of server knows.
+        /// An unrecognised mode, reported by another ZooKeeper implementation.
         case other(String)
 
         init(_ text: String) {
@@ -18,7 +19,7 @@ package struct ServerStatus: Sendable {
             self = known.first { $0.description == text } ?? .other(text)
         }
 
-        /// Whether it serves reads and writes.
+        /// Whether a server in this mode serves both reads and writes.
         package var hasQuorum: Bool { [.standalone, .leader, .follower, .observer].contains(self) }
 
         package var description: String {
@@ -80,12 +81,13 @@ package struct ServerStatus: Sendable {
         }
     }
 
-    /// A measurement in an answer, if one can compute with it.
+    /// Parses a number from a reply. Returns `nil` if it is negative, not finite, or too large for safe arithmetic.
     package static func number(_ text: Substring) -> Double? {
         Double(text).flatMap { (0..<1e14).contains($0) ? $0 : nil }
     }
 
-    /// How many transactions it lacks; of those of an earlier epoch nobody knows the number.
+    /// Returns how many transactions this server is behind `newest`. Only the newest epoch is counted, because zxids do
+    /// not show how many transactions an earlier epoch had.
     package func lag(behind newest: Zxid?) -> Int? {
         guard let zxid, let newest else { return nil }
         guard zxid < newest else { return 0 }

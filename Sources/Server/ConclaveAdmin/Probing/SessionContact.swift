@@ -1,8 +1,10 @@
 import ConclaveCore
 
-/// A session's connection, as the server that has it describes it. It has no identities: those stay on that server.
+/// A session's connection, as reported by the server that the client is connected to. The client's identities are not
+/// included, because they never leave that server.
 ///
-/// Servers exchange it as a line of `cons`, or as such a line with the further fields `idle` and `watches`.
+/// Servers exchange this record as a line in the format of `cons`, optionally with the extra fields `idle` and
+/// `watches`.
 struct SessionContact: Equatable {
     private static let lineBytes = 1_024
 
@@ -11,7 +13,7 @@ struct SessionContact: Equatable {
     var since: Int64?
     var timeoutMilliseconds: Int64?
     var requests: Int64?
-    /// Since the server last answered it, pings included.
+    /// The time since the server last replied to the client, including replies to pings.
     var idleMilliseconds: Int64?
     var watches: Int64?
 
@@ -26,7 +28,7 @@ struct SessionContact: Equatable {
 }
 
 extension SessionContact {
-    /// `nil` for a connection without a session, and for every other line.
+    /// Parses a line of `cons`. Returns `nil` unless the line describes a connection that has a session.
     init?(line: ArraySlice<UInt8>) {
         guard line.count <= Self.lineBytes, line.last == UInt8(ascii: ")"),
             let slash = line.firstIndex(of: UInt8(ascii: "/")), let bracket = line.lastIndex(of: UInt8(ascii: "[")),

@@ -4,15 +4,16 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Asks another server a four-letter word, or sends it another request whose answer ends with the connection.
+/// Sends a four-letter word or another short request to a server, and reads the reply until the server closes the
+/// connection.
 package final class WordProbe: ConnectionDelegate {
     package enum Answer: Equatable, Sendable {
         case text(String)
-        /// With the reason.
+        /// The probe failed for the given reason.
         case failed(String)
     }
 
-    /// Apache's `mntr` has lines for every node below the root.
+    /// The maximum size of a reply. It is large because Apache's `mntr` prints lines for every child of the root.
     private static let limitBytes = 4 << 20
 
     private let word: String
@@ -25,7 +26,7 @@ package final class WordProbe: ConnectionDelegate {
     private var link: Connection?
     private var bytes: [UInt8] = []
 
-    /// On the loop. The completion is called once, in a later turn and within the time.
+    /// Starts a probe. Call this on `loop`. `completion` is called once, asynchronously, and no later than the timeout.
     package static func ask(
         _ word: String, host: String, port: UInt16, tls: TLSSource? = nil, on loop: EventLoop,
         timeoutMilliseconds: Int64, _ completion: @escaping (Answer) -> Void
@@ -79,7 +80,7 @@ package final class WordProbe: ConnectionDelegate {
 
     private func connected(_ socket: Socket, _ address: SocketAddress) {
         guard let tls else { return send(socket, nil) }
-        // For the next probe.
+        // Reload changed TLS files in the background, so that the next probe uses them.
         tls.refreshAside()
         TLSHandshake.dial(
             on: loop, socket, host: host, port: Int(address.port), tls.context, timeoutMilliseconds: timeoutMilliseconds

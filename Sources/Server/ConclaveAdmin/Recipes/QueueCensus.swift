@@ -2,13 +2,14 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// What only a look at every item of a long queue tells. It comes from names, which whoever may read the queue can list.
+/// Statistics of a long queue that require a scan of all its items. They are derived from node names only, which any
+/// caller that may read the queue can list.
 struct QueueCensus {
     private(set) var notDue = 0
-    /// Sorted; at most ``HTTPLimits/contenders``.
+    /// The items that consumers will take first, in that order. There are at most ``HTTPLimits/contenders``.
     private var front: [(rank: ItemRank, slot: UInt32)] = []
 
-    /// Where the items lay that are taken first. Other nodes may lie there by now.
+    /// The tree slots of the first items at the time of the scan. A slot may since have been reused for another node.
     var frontSlots: [UInt32] { front.map(\.slot) }
 
     mutating func count(_ item: NodeIndex, _ rank: ItemRank, at wall: WallTime) {
@@ -22,7 +23,7 @@ struct QueueCensus {
 }
 
 extension Array {
-    /// The index behind the leading elements that pass a test, by binary search.
+    /// Returns the index of the first element for which `isBefore` is false, using binary search.
     func sortedIndex(after isBefore: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

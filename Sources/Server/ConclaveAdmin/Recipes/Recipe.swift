@@ -4,16 +4,18 @@ import RecipeLayouts
 
 /// A recipe in use, recognised by its nodes. The layouts are those of Conclave, Curator and kazoo.
 struct Recipe: Equatable {
-    /// How many of the oldest children of a node, and of the youngest, are looked at to tell what it is.
+    /// How many of a node's oldest children, and how many of its newest, are examined to recognise a recipe.
     static let sampleCount = 4
 
     let kind: RecipeKind
-    /// What programs name.
+    /// The path that applications pass to the recipe.
     let path: NodePath
-    /// The node whose children show the recipe.
+    /// The node whose children are the recipe's entries. It is `path` itself, or a child such as a semaphore's
+    /// `leases`.
     let folder: NodePath
 
-    /// The recipe at a node, or the one of which the node is a part; `nil` if what the caller may read shows none.
+    /// Recognises the recipe that is rooted at the node or contains it. Returns `nil` if the nodes that the caller may
+    /// read indicate no recipe.
     init?(at index: NodeIndex, _ view: AuthorizedTreeView) {
         let node = RecipeNode(index, view)
         guard view.mayRead(index), let recipe = Self.containing(node) ?? Self.rooted(at: node) else { return nil }
@@ -35,9 +37,10 @@ struct Recipe: Equatable {
         (self.kind, self.path, self.folder) = (kind, path, folder)
     }
 
-    /// Cost: at most ``HTTPLimits/contenders`` nodes, or twice that for a semaphore or a queue.
+    /// Returns the recipe's holders, waiters or other entries. Examines at most ``HTTPLimits/contenders`` nodes, or
+    /// twice as many for a semaphore or a queue.
     ///
-    /// - Parameter wall: decides which items of a queue are due.
+    /// - Parameter wall: The current time, which decides which items of a queue are due.
     func standing(
         _ view: AuthorizedTreeView, at wall: WallTime = WallTime(milliseconds: .max), census: QueueCensus? = nil
     ) -> Standing {
@@ -61,7 +64,7 @@ struct Recipe: Equatable {
         }
     }
 
-    /// Where the consumers of a queue mark the items that they have.
+    /// Returns the node below which a queue's consumers record their claims on items.
     func claims(_ view: AuthorizedTreeView) -> RecipeNode? {
         let root = RecipeNode(at: path, view)
         return folder == path
@@ -85,7 +88,7 @@ struct Recipe: Equatable {
         return Recipe(.queue, at: queue)
     }
 
-    /// The recipe that has this node as a child with a fixed name.
+    /// Returns the recipe of which `part` is a fixed-name child.
     private static func having(part: RecipeNode) -> Recipe? {
         guard let kind = RecipeKind(withPart: part.name), let root = part.parent,
             kind.isConfirmed(by: { name in
@@ -103,7 +106,7 @@ struct Recipe: Equatable {
         }
         let sample = node.oldest(sampleCount)
         for part in sample { if let recipe = having(part: part) { return recipe } }
-        // The lock of a work that is done has gone with its container.
+        // A finished `Once` has only its `done` child, because the server has deleted the empty container of its lock.
         if sample.count == 1, OnceChild.done.isName(sample[0].name), sample[0].childCount == 0 {
             return Recipe(.once, at: node)
         }
@@ -123,7 +126,7 @@ struct Recipe: Equatable {
             || node.sibling(adding: QueueMarks.deadSuffix).flatMap(revealed) == .queue
     }
 
-    /// What the children of a node are, each taken by itself.
+    /// Examines a sample of the node's children one by one, and returns the first recipe that a child indicates.
     static func revealed(below node: RecipeNode) -> RecipeKind? {
         let isLong = node.view.tree.childCount(of: node.index) > sampleCount
         for child in node.oldest(sampleCount) + (isLong ? node.youngest(sampleCount) : []) where child.stat != nil {

@@ -1,10 +1,11 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// Which recipes somebody looks for.
+/// The search criteria for the console's list of recipes.
 struct RecipeFilter {
     var kind: String?
-    /// With a slash in front, how the path begins. Otherwise any part of it; ASCII letters match in either case.
+    /// The search text. With a leading slash it matches a prefix of the path. Otherwise it matches any part of the
+    /// path, ignoring the case of ASCII letters.
     var text: [UInt8] = []
 
     var isEmpty: Bool { kind == nil && text.isEmpty }

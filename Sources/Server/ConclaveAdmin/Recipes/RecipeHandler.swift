@@ -4,7 +4,7 @@ import ConclaveTree
 import ConclaveWire
 import RecipeLayouts
 
-/// The console's routes for recipes. ``ConsoleHandler`` has admitted the caller.
+/// Handles the console's routes for recipes. ``ConsoleHandler`` has already checked the caller's access.
 struct RecipeHandler {
     /// The routes that write.
     enum Action: String { case revoke, retry, rollback }
@@ -12,7 +12,8 @@ struct RecipeHandler {
     let context: AdminContext
     let caller: AdminCaller
 
-    /// - Returns: does one slice of the work, and gives the answer with the last.
+    /// Returns a step function that builds the page incrementally. The function returns `nil` until the page is
+    /// complete.
     func page(_ request: HTTPRequest, _ survey: RecipeSurvey?, mayChange: Bool) throws(HTTPError) -> () -> JSONObject? {
         let subject: RecipePage.Subject
         if request.bytes(of: "path") != nil {
@@ -28,7 +29,7 @@ struct RecipeHandler {
         return { page.advance(AdminAccess(context).view(for: caller), at: context.host.moment.wall) }
     }
 
-    /// The write that performs an action.
+    /// Returns the write request that performs `action`.
     func transaction(for action: Action, _ request: HTTPRequest) throws(HTTPError) -> ClientRequest {
         guard let version = try request.number("version") else { throw HTTPError(400, "version is missing") }
         guard let node = RecipeNode(at: try Self.path(in: request), AdminAccess(context).view(for: caller)),

@@ -2,9 +2,10 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// A node as the caller may see it. Of one that it may not read there is only the name, which belongs to the parent.
+/// A node as seen by a caller of the console. If the caller may not read the node, only its name is visible, since
+/// listing the parent reveals the name anyway.
 ///
-/// It holds the tree, and must not outlive the slice of work that made it.
+/// This value references the tree, so it must not be kept beyond the time slice in which it was created.
 struct RecipeNode {
     static let previewBytes = 1_024
 
@@ -29,7 +30,8 @@ struct RecipeNode {
     var parent: RecipeNode? { view.tree.parent(of: index).map { RecipeNode($0, view) } }
     var preview: [UInt8] { data(limitBytes: Self.previewBytes) }
 
-    /// Without the pin, as all lists here.
+    /// The number of children. Like all listings in this type, it excludes the `_pin` child that keeps a container
+    /// alive.
     var childCount: Int {
         guard view.mayRead(index) else { return 0 }
         return view.tree.childCount(of: index) - (lists(RecipeMarks.pinName.utf8) ? 1 : 0)
@@ -48,7 +50,8 @@ struct RecipeNode {
 
     func lists(_ name: some Sequence<UInt8>) -> Bool { child(name) != nil }
 
-    /// Names come from users' data too: one with a slash leads nowhere.
+    /// Returns the direct child called `name`. Names may come from user data, so a name with a slash returns `nil`
+    /// instead of a deeper node.
     func child(_ name: some Sequence<UInt8>) -> RecipeNode? {
         guard let found = path.flatMap({ view.tree.find($0.appending(name)) }), view.tree.parent(of: found) == index
         else { return nil }

@@ -2,9 +2,10 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// One answer of the view Recipes, made a slice at a time.
+/// Builds one response for the console's Recipes view, in small time slices.
 ///
-/// The survey only says where to look. Each recipe is recognised again, by what the caller may read now.
+/// The earlier scan of the tree only supplies candidate paths. Each recipe is recognised again from the nodes that the
+/// caller may read now.
 struct RecipePage {
     enum Subject {
         case list(RecipeFilter, from: NodePath)
@@ -17,7 +18,8 @@ struct RecipePage {
 
     private let subject: Subject
     private let mayChange: Bool
-    /// Younger nodes stay out of the graph, so that all its waits have existed at one moment.
+    /// The last applied zxid when the request began. Nodes created later are left out of the wait graph, so that all
+    /// waits in the graph existed at the same moment.
     private let begun: Zxid
     private var survey: RecipeSurvey
     private var isSurveyed = true
@@ -27,13 +29,13 @@ struct RecipePage {
 
     init(_ subject: Subject, _ survey: RecipeSurvey, begun: Zxid, mayChange: Bool) {
         (self.subject, self.survey, self.begun, self.mayChange) = (subject, survey, begun, mayChange)
-        // What the shared survey had no room for takes a search of the tree.
+        // The shared scan dropped recipes beyond its limit, so a filtered request needs its own scan of the tree.
         if case .list(let filter, _) = subject, survey.isCut, !filter.isEmpty {
             (self.survey, isSurveyed) = (RecipeSurvey(keeping: filter), false)
         }
     }
 
-    /// - Returns: the answer, once it is whole.
+    /// Performs one slice of the work. Returns the response once it is complete, and `nil` before.
     mutating func advance(_ view: AuthorizedTreeView, at wall: WallTime) -> JSONObject? {
         if !isSurveyed {
             isSurveyed = survey.advance(in: view.tree, at: wall)
@@ -54,7 +56,7 @@ struct RecipePage {
         }
     }
 
-    /// A slice makes at most one card.
+    /// Continues building the list of recipes, adding at most one card per call.
     private mutating func list(
         _ filter: RecipeFilter, from first: NodePath, _ view: AuthorizedTreeView, at wall: WallTime
     ) -> JSONObject? {
@@ -83,7 +85,8 @@ struct RecipePage {
         return next == nil ? page : page.adding(["next": next])
     }
 
-    /// A gate or a plain value looks like any node, so it is shown only to somebody who gives its whole path.
+    /// Returns the recipe whose exact path is the search text. Gates and plain values look like ordinary nodes, so this
+    /// is the only way to show them.
     private static func named(by filter: RecipeFilter, _ view: AuthorizedTreeView) -> Recipe? {
         let path = NodePath(utf8: filter.text)
         guard filter.kind == nil, path.violation == nil, let node = RecipeNode(at: path, view) else { return nil }
@@ -99,19 +102,20 @@ struct RecipePage {
         cards.append(card.json)
     }
 
-    /// - Returns: how many nodes it has looked at.
+    /// Adds a recipe's holders and waiters to the wait graph. Returns the number of nodes examined.
     private mutating func addWaits(at recipe: Recipe, _ view: AuthorizedTreeView) -> Int {
         let standing = recipe.standing(view)
         var (holders, waiters) = ([WaitGraph.Party](), [WaitGraph.Party]())
         for entry in standing.entries {
             let node = RecipeNode(entry.node, view)
             guard let session = node.session, let stat = node.stat, stat.czxid <= begun else { continue }
-            // A waiter that has no other node holds nobody up.
+            // Skip additional waiters whose session owns no other ephemeral node: they hold nothing, so they block no
+            // other session.
             guard entry.holds || waiters.isEmpty || view.tree.ephemeralCount(of: session) > 1 else { continue }
             let party = WaitGraph.Party(session: session, identity: node.data(limitBytes: RecipeCell.textBytes))
             if entry.holds { holders.append(party) } else { waiters.append(party) }
         }
-        // A lease that is not seen may be given back.
+        // Add a semaphore only if all its holders are visible, because an unseen holder could release and end the wait.
         if recipe.kind == .lock || holders.count == standing.holders {
             graph.add(recipe.path, holders: holders, waiters: waiters, needsAll: recipe.kind == .lock)
         }

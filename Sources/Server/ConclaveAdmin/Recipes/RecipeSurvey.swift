@@ -2,9 +2,10 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// Finds the recipes in a tree, a slice at a time. The tree may change between slices: what is there throughout is found.
+/// Scans a tree for recipes in small time slices. The tree may change between slices, but every recipe that exists
+/// throughout the scan is found.
 struct RecipeSurvey {
-    /// All recipes of one kind.
+    /// The totals over all recipes of one kind.
     struct Total: Equatable {
         var count = 0
         var holders = 0
@@ -12,33 +13,36 @@ struct RecipeSurvey {
         var longestWaitMilliseconds: Int64 = 0
     }
 
-    /// The work of one slice. Passing a leaf is one step, looking at a node is ``stepsPerLook``.
+    /// The work budget of one slice. Skipping a leaf costs one step, and examining a node costs ``stepsPerLook``.
     static let stepsPerSlice = 8_192
     static let stepsPerLook = 8
 
-    /// Of the kinds in `RecipeKind.contended`.
+    /// The totals for each kind in `RecipeKind.contended`.
     private(set) var totals: [RecipeKind: Total] = [:]
-    /// Sorted by folder. At most ``HTTPLimits/recipes`` of the contended kinds, and as many of the others.
+    /// The recipes found, sorted by folder. It holds at most ``HTTPLimits/recipes`` of the contended kinds, and the
+    /// same number of the other kinds.
     private(set) var found: [Recipe] = []
-    /// Whether there are more than were kept.
+    /// Whether recipes were left out of ``found`` because of its limit.
     private(set) var isCut = false
-    /// Locks and semaphores with waiters, those inside other recipes too; at most ``HTTPLimits/waits``.
+    /// The locks and semaphores that have waiters, including those inside other recipes. There are at most
+    /// ``HTTPLimits/waits``.
     private(set) var contested: [Recipe] = []
     private let filter: RecipeFilter
     private var contendedCount = 0
-    /// By the slots of long queues, which are counted when all their items have been passed.
+    /// The statistics of long queues, keyed by the queue's tree slot. These queues are added to the totals at the end,
+    /// after the scan has visited all their items.
     private var censuses: [UInt32: QueueCensus] = [:]
     private var longQueues: [Recipe] = []
     private var slot = 0
 
-    /// - Parameter filter: what ``found`` keeps.
+    /// - Parameter filter: Selects the recipes that are kept in ``found``.
     init(keeping filter: RecipeFilter = RecipeFilter()) { self.filter = filter }
 
     func census(of recipe: Recipe, _ view: AuthorizedTreeView) -> QueueCensus? {
         view.find(recipe.folder).flatMap { censuses[$0.rawValue] }
     }
 
-    /// - Returns: whether the survey is over.
+    /// Scans the next slice of the tree. Returns whether the scan is complete.
     mutating func advance(in tree: DataTree, at wall: WallTime) -> Bool {
         let view = AuthorizedTreeView(tree, identities: nil)
         var steps = 0
@@ -55,7 +59,7 @@ struct RecipeSurvey {
         return false
     }
 
-    /// - Returns: about how many nodes it has looked at.
+    /// Checks one node for a recipe. Returns the approximate number of nodes examined.
     private mutating func visit(_ index: NodeIndex, _ view: AuthorizedTreeView, at wall: WallTime) -> Int {
         let (children, limit) = (view.tree.childCount(of: index), HTTPLimits.contenders.value)
         if children == 0 {
@@ -65,7 +69,8 @@ struct RecipeSurvey {
                 censuses[parent.rawValue, default: QueueCensus()].count(index, rank, at: wall)
                 return 1
             }
-            // Items, revisions and the keys of a set may contain anything.
+            // Skip sequential nodes and their children. Queue items, revisions and the keys of a configuration set hold
+            // arbitrary user data, which could look like a counter.
             guard RecipeMarks.mayMarkLeaf(dataBytes: view.tree.dataLength(of: index)), SequentialName(name) == nil,
                 SequentialName(view.tree.name(of: parent)) == nil
             else { return 0 }
@@ -75,7 +80,8 @@ struct RecipeSurvey {
         let (node, looks) = (RecipeNode(index, view), 3 * Recipe.sampleCount)
         guard let recipe = Recipe(at: index, view) else { return looks }
         keep(recipe)
-        // Runners wait for work to end, and members for a share. Schedulers and participants only stand by.
+        // Count the locks inside a `Once` or a partitioner, whose contenders really wait for the work or for a share.
+        // The contenders of schedules and agreements are only standbys.
         if [.once, .partitioner].contains(recipe.kind), let kind = Recipe.revealed(below: node),
             RecipeKind.contended.contains(kind), let part = Recipe(kind, at: node)
         {
@@ -87,7 +93,8 @@ struct RecipeSurvey {
         return looks
     }
 
-    /// Each part of a recipe leads to it, so it may be there already.
+    /// Adds a recipe to ``found`` unless it is already there. The scan finds the same recipe again at each of its
+    /// parts.
     private mutating func keep(_ recipe: Recipe) {
         guard filter.admits(recipe) else { return }
         let place = found.sortedIndex { $0.folder < recipe.folder }

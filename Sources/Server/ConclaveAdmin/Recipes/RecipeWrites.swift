@@ -3,16 +3,18 @@ import ConclaveTree
 import ConclaveWire
 import RecipeLayouts
 
-/// The console's actions on recipes. Each is one transaction with the library's writes, sent with the caller's identities.
+/// Builds the console's write actions on recipes. Each action is one transaction that makes the same writes as the
+/// recipe library would, and runs with the caller's identities.
 enum RecipeWrites {
-    /// How a request names a node as the page has shown it.
+    /// Returns the request arguments that identify a node in exactly the state in which the page showed it.
     static func arguments(naming node: RecipeNode) -> JSONObject {
         ["path": node.path?.text, "version": node.stat?.version, "czxid": node.stat?.czxid.description]
     }
 
     // MARK: Revoking
 
-    /// Only locks and leases listen for the request, and none of kazoo's.
+    /// Returns whether the node's owner can react to a revocation request. Only holders of locks and semaphore leases
+    /// can, and kazoo's never do.
     static func isRevocable(_ node: RecipeNode, in recipe: Recipe) -> Bool {
         guard recipe.kind == .lock || recipe.kind == .semaphore && recipe.folder != recipe.path else { return false }
         guard let name = SequentialName(node.name) else { return true }
@@ -26,15 +28,18 @@ enum RecipeWrites {
         else { throw HTTPError(409, "this node holds no lock or lease that can be revoked") }
         let write = ClientRequest.setData(path: path, data: ContenderMarks.revocation, version: stat.version)
         guard SequentialName(node.name) == nil, let version = line.stat?.version else { return write }
-        // All holders of a first-come lock have one name. The parent's version tells them apart.
+        // Successive holders of a first-come lock use the same node name, so check the parent's version to avoid
+        // revoking a later holder.
         return .multi([.check(path: recipe.folder, version: version), write])
     }
 
     // MARK: Publishing
 
-    /// Sets a node's data. If it is a configuration with a history, the same transaction adds the revision.
+    /// Returns a request that sets a node's data. For a configuration with a history, the same transaction adds the
+    /// revision.
     ///
-    /// It sees the whole tree: a history that the caller may not extend refuses the write, as it refuses a publisher.
+    /// The history is detected without ACL checks. If the caller may not add to it, the whole write therefore fails, as
+    /// it would for a publisher.
     static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) -> ClientRequest {
         guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
             let history = root[ConfigurationChild.history], let folder = history.path,
@@ -42,7 +47,8 @@ enum RecipeWrites {
             newest.version <= stat.version, !isSequentialLog(history, below: root)
         else { return .setData(path: path, data: data, version: version) }
         let old = version == -1 ? stat.version : version
-        // The publishers' own limit is in their programs. The next of them trims the history to it.
+        // Apply only the global history limit. The publishers' own limit is not stored in the tree, and the next
+        // publisher trims the history to it.
         let surplus = history.oldest(history.childCount >= VersionName.historyLimit ? 1 : 0).compactMap(\.path)
         var writes: [ClientRequest] = [.setData(path: path, data: data, version: old)]
         writes += surplus.map { .delete(path: $0, version: -1) }
@@ -50,9 +56,11 @@ enum RecipeWrites {
         return .multi(writes)
     }
 
-    /// Whether the children are some program's sequential nodes. An entry among them would block their next number for ever.
+    /// Returns whether the children of `history` are an application's sequential nodes instead of a configuration's
+    /// revisions. Adding a revision there could take the next sequence number and block all further sequential creates.
     ///
-    /// A history is numbered like them only if it has begun together with its value, or is a copy of such a one.
+    /// A real history is numbered like sequential nodes only if it was created together with its value, or is a copy of
+    /// such a history.
     private static func isSequentialLog(_ history: RecipeNode, below root: RecipeNode) -> Bool {
         guard let stat = history.stat, let newest = history.youngest(1).first, let name = SequentialName(newest.name),
             name.number < Int(SequentialName.nextNumber(below: stat))
@@ -73,7 +81,8 @@ enum RecipeWrites {
 
     // MARK: Dead letters
 
-    /// The readable, unclaimed letters that follow each other from one on, and fit into one transaction.
+    /// Returns the consecutive dead letters, starting at `first`, that are readable and unclaimed and fit into one
+    /// transaction.
     static func letters(from first: RecipeNode, limit: Int) -> [RecipeNode] {
         guard let dead = first.parent, limit > 0 else { return [] }
         let claims = dead.sibling(adding: QueueMarks.stateSuffix)?[QueueStateChild.claims]
@@ -86,7 +95,8 @@ enum RecipeWrites {
             })
     }
 
-    /// Without Curator's envelope; `nil` unless that has exactly one item.
+    /// Returns a dead letter's payload, unwrapping Curator's envelope if there is one. Returns `nil` if the envelope
+    /// does not hold exactly one item.
     private static func item(in letter: RecipeNode) -> [UInt8]? {
         let data = letter.data(limitBytes: HTTPLimits.data.value)
         guard ItemLayout(of: letter.name) == .curator, let items = CuratorEnvelope.open(data) else { return data }
@@ -121,7 +131,8 @@ enum RecipeWrites {
             })
     }
 
-    /// A claim raises the version. For a letter that has had one, creating the claim or its missing parent proves it gone.
+    /// Returns operations that fail if the letter is still claimed: they create and delete its claim node, or the
+    /// claim's missing ancestor. Claiming raises a letter's version, so letters at version 0 do not need this check.
     private static func provingUnclaimed(_ letter: RecipeNode, in folder: NodePath) -> [ClientRequest] {
         let state = NodePath(utf8: folder.utf8 + QueueMarks.stateSuffix.utf8)
         let claims = QueueStateChild.claims.path(below: state)
@@ -129,7 +140,7 @@ enum RecipeWrites {
         return [create(probe, [], like: letter), .delete(path: probe, version: -1)]
     }
 
-    /// The new node gets the ACL of the one whose data it copies.
+    /// Returns a create request for a node that gets the same ACL as `model`.
     private static func create(
         _ path: NodePath, _ data: [UInt8], like model: RecipeNode, isSequential: Bool = false
     ) -> ClientRequest {

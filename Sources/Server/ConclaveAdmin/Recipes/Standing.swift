@@ -2,20 +2,22 @@ import ConclaveCore
 import ConclaveTree
 import RecipeLayouts
 
-/// Who holds and who waits. In a queue claimed items hold, and free items wait once they are due.
+/// The holders and waiters of a recipe. In a queue, claimed items count as holders, and unclaimed items count as
+/// waiters once they are due.
 struct Standing {
     enum State { case holds, waits, standsBy, notDue, listed }
 
     struct Entry {
         let node: NodeIndex
         var state: State
-        /// Since when it is in that state, at the earliest; `nil` if the caller may not read the node.
+        /// The earliest time at which the entry can have entered its state, in milliseconds since 1970. It is `nil` if
+        /// the caller may not read the node.
         var since: Int64?
         var isSinceExact = true
         var holds: Bool { state == .holds }
     }
 
-    /// The first ones, in their order; of a configuration the newest revisions.
+    /// The first entries in queue order or, for a configuration, the newest revisions.
     private(set) var entries: [Entry] = []
     private(set) var count = 0
     private(set) var holders = 0
@@ -29,19 +31,22 @@ struct Standing {
         self.count = count
     }
 
-    /// The first contender holds, and so do readers that have only readers before them.
+    /// Reads the queue of a lock or election. The first contender is a holder, and so is every reader that is preceded
+    /// only by readers.
     init(line: RecipeNode?, others: State = .waits, limit: Int = HTTPLimits.contenders.value) {
         guard let line else { return }
         let total = line.childCount
         var seen = line.oldest(limit - Recipe.sampleCount)
-        // A downgrade and a hand-over make a new node with an old number.
+        // Include the newest nodes, because a lock downgrade or a leadership hand-over creates a new node with an old
+        // sequence number.
         seen += line.youngest(max(0, min(Recipe.sampleCount, total - seen.count))).reversed()
         let contenders = seen.compactMap { child -> (node: RecipeNode, number: Int, isShared: Bool)? in
             guard child.stat == nil || child.session != nil else { return nil }
             if child.name.elementsEqual(ContenderMarks.firstComeName.utf8) { return (child, -1, false) }
             return SequentialName(child.name).map { (child, $0.number, $0.isShared) }
         }.sorted { $0.number < $1.number }
-        // Curator gives the read lock of a writer the writer's number.
+        // When a writer also takes the read lock, Curator gives both nodes the same sequence number, and both are
+        // holders.
         holders = max(
             contenders.prefix { $0.isShared }.count, contenders.prefix { $0.number == contenders[0].number }.count)
         count = contenders.count + total - seen.count
@@ -56,13 +61,14 @@ struct Standing {
             if let departure, !holder.isShared {
                 entries[place].since = departure
             } else {
-                // Whether a reader has waited for the one that left is not known.
+                // It is unknown whether a reader had to wait for a predecessor that left. The creation time is the
+                // exact grant time only if no predecessor has left since.
                 entries[place].isSinceExact = lastDeparture < stat.ctime && stat.czxid > departures.knownAfter
             }
         }
     }
 
-    /// All in the queue wait, its head too.
+    /// Reads a semaphore. The leases are its holders, and every contender in `queue` is a waiter, including the first.
     init(leases: RecipeNode?, queue: RecipeNode?) {
         let line = Standing(line: queue)
         let head = line.entries.first.flatMap { queue?.view.stat(of: $0.node) }
@@ -83,7 +89,8 @@ struct Standing {
         count = holders + line.count
     }
 
-    /// - Parameter census: of a queue with more items than are looked at here.
+    /// Reads a queue. `census` supplies the results of a full scan, for a queue with more items than this initialiser
+    /// examines.
     init(items: RecipeNode, claims: RecipeNode?, census: QueueCensus?, at wall: WallTime) {
         var seen = items.oldest(HTTPLimits.contenders.value)
         let (total, known, tree) = (items.childCount, Set(seen.map(\.index.rawValue)), items.view.tree)
@@ -106,7 +113,7 @@ struct Standing {
         notDue = min(count, census?.notDue ?? entries.count { $0.state == .notDue })
     }
 
-    /// `nil` if nobody waits. Standing by is no wait.
+    /// Returns the longest current wait, or `nil` if there are no waiters. Standby candidates do not count as waiters.
     func longestWaitMilliseconds(at wall: WallTime) -> Int64? {
         entries.filter { $0.state == .waits }.compactMap(\.since).min().map { max(0, wall.milliseconds &- $0) }
     }

@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// Which session waits for which, across locks and semaphores.
+/// The wait-for graph of sessions across locks and semaphores, used to find deadlocks.
 ///
-/// Nodes name sessions, not tasks. So a session that waits where it also holds is taken for two tasks, and a cycle is a
-/// deadlock only if in each session the holder is the one that waits.
+/// Nodes identify sessions, not tasks. A session that both holds and waits for the same resource is assumed to run two
+/// independent tasks. A reported cycle is a real deadlock only if, in each session, the same task holds and waits.
 struct WaitGraph {
     struct Party: Equatable {
         let session: SessionID
@@ -16,17 +16,17 @@ struct WaitGraph {
         let holder: Party
     }
 
-    /// Each holder is the next waiter.
+    /// A chain of waits, in which the holder of each link is the waiter of the next.
     struct Chain {
         let links: [Link]
-        /// Whether it ends in a cycle that no release can break.
+        /// Whether the chain ends in a cycle that no release can break.
         let isDeadlock: Bool
     }
 
     private struct Resource {
         let path: NodePath
         let holders, waiters: [Party]
-        /// How many holders have to release before a waiter gets it.
+        /// The number of holders that must release before a waiter can acquire the resource.
         let needed: Int
     }
 
@@ -48,12 +48,13 @@ struct WaitGraph {
             Resource(path: path, holders: holders, waiters: waiters, needed: needsAll ? holders.count : 1))
     }
 
-    /// The first thing that a session waits for.
+    /// Returns the path of the first lock or semaphore that the session waits for.
     func awaited(by session: SessionID) -> NodePath? { wanted[session]?.first.map { resources[$0].path } }
 
-    /// Chains over two resources or more, deadlocks first. Cost: linear in the graph for each.
+    /// Returns the chains that span at least two resources, deadlocks first. Each chain costs time linear in the size
+    /// of the graph.
     ///
-    /// - Parameter isStart: whether a chain may begin at a path.
+    /// - Parameter isStart: Returns whether a chain may begin at the given path.
     func chains(limit: Int, from isStart: (NodePath) -> Bool) -> [Chain] {
         let stuck = stuckResources()
         let inner = Set(Set(resources.flatMap { $0.holders.map(\.session) }).flatMap { wanted[$0] ?? [] })
@@ -77,7 +78,8 @@ struct WaitGraph {
         return chains
     }
 
-    /// Graph reduction: a session that waits for nothing releases what it holds. What never becomes free is stuck.
+    /// Returns for each resource whether it is deadlocked. This uses graph reduction: every session that waits for
+    /// nothing is assumed to release its resources, and resources that never become free are deadlocked.
     private func stuckResources() -> [Bool] {
         var (needed, waits) = (resources.map(\.needed), wanted.mapValues(\.count))
         var held: [SessionID: [Int]] = [:]

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What a card shows below its title, in the order in which it was added.
+/// The sentences, facts and tables that a recipe's card shows in the console, in the order in which they were added.
 struct CardContent {
     private(set) var blocks: [JSONObject] = []
 
@@ -8,14 +8,18 @@ struct CardContent {
         blocks.append(["sentence": sentence, "tone": tone.rawValue, "cells": cells])
     }
 
-    /// Where the nodes cannot tell. Only the view of one recipe shows it.
+    /// Adds a caveat about something that cannot be determined from the nodes. The console shows it only in the detail
+    /// view of a single recipe.
     mutating func doubt(_ sentence: String) { blocks.append(["doubt": sentence]) }
 
     mutating func facts(_ facts: KeyValuePairs<String, RecipeCell>) {
         blocks.append(["facts": JSONObject(facts.map { ($0.key, $0.value) })])
     }
 
-    /// - Parameter folder: has the rows that are not shown; it also gives their number, unless there is a `total`.
+    /// Adds a table.
+    ///
+    /// - Parameter folder: The node whose children the table lists. Its child count is the total number of rows, shown
+    ///   or not, unless `total` is given.
     mutating func table(_ titles: [String], _ rows: [[RecipeCell]], in folder: RecipeNode?, total: Int? = nil) {
         let more = max(0, (total ?? folder?.childCount ?? 0) - rows.count)
         blocks.append(["titles": titles, "rows": rows, "more": more, "folder": folder?.path?.text])

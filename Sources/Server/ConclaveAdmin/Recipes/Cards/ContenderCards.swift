@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The cards of recipes that are held.
+/// Builds the console's cards for recipes with holders and waiters: locks, elections, semaphores and worker ids.
 enum ContenderCards {
     static func lock(_ card: RecipeCard, _ content: inout CardContent) {
         let (standing, isElection) = (card.standing, card.recipe.kind == .election)
@@ -32,7 +32,7 @@ enum ContenderCards {
         content.table(["", "Who", "For", "Session"], rows, in: card.root, total: card.standing.count)
     }
 
-    /// - Parameter verb: what a holder does.
+    /// Adds the table of holders and waiters. `verb` is the label for a holder, such as "holds" or "leads".
     static func contenders(_ card: RecipeCard, verb: String, _ content: inout CardContent) {
         let rows = card.shown.map { node, entry -> [RecipeCell] in
             let mode = SequentialName(node.name)?.isShared == true ? ", shared" : ""

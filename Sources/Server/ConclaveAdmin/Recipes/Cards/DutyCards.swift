@@ -1,11 +1,11 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The cards of work that one process does while others stand by.
+/// Builds the console's cards for recipes in which one process does the work while others stand by.
 enum DutyCards {
-    /// A scheduler needs a moment to claim a run.
+    /// How long a run must be overdue before it is shown as late, since a scheduler needs a moment to claim it.
     private static let lateMilliseconds: Int64 = 5_000
-    /// Contenders or participants that are looked at for one row.
+    /// The maximum number of contenders or participants examined for one table row.
     private static let rowLooks = 8
 
     static func schedule(_ card: RecipeCard, _ content: inout CardContent) {
@@ -87,7 +87,8 @@ enum DutyCards {
         MemberCards.members(of: members, card, &content)
     }
 
-    /// Who holds the lock of this name, for how long, and how many are behind it.
+    /// Returns three cells for the lock called `name`: its holder, how long it has been held, and the number of
+    /// waiters.
     private static func holder(of name: ArraySlice<UInt8>, in folder: RecipeNode?) -> [RecipeCell] {
         let line = folder?.child(name)
         if let closed = line ?? folder, closed.stat == nil { return [.data(of: closed), .empty, .empty] }

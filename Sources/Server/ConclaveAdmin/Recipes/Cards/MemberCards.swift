@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The cards of recipes that have members.
+/// Builds the console's cards for recipes that have members, such as groups, services and barriers.
 enum MemberCards {
     static func group(_ card: RecipeCard, _ content: inout CardContent) {
         content.say(CardContent.counted(card.standing.count, "member"))

@@ -46,7 +46,8 @@ enum QueueCard {
     private static func letters(in dead: RecipeNode, _ card: RecipeCard, _ content: inout CardContent) {
         guard Recipe.revealed(below: dead) == .queue, let first = dead.oldest(1).first else { return }
         let mayRetry = card.mayChange && dead.may(.delete) && card.root.may(.create)
-        // A letter does not say what kind of queue it came from. An item that is there does.
+        // A dead letter does not record whether its queue is a FIFO, priority or delay queue, so infer that from an
+        // item that is still queued.
         let sample = card.root.youngest(1).first?.name ?? []
         let rank = ItemRank(sample)
         let form: String? = rank.map { $0.due != nil ? "delay" : $0.priority != nil ? "priority" : "fifo" }

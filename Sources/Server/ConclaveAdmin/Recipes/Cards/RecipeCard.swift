@@ -7,10 +7,10 @@ struct RecipeCard {
     let root: RecipeNode
     let standing: Standing
     let graph: WaitGraph
-    /// The most rows of a table.
+    /// The maximum number of rows in each table.
     let rows: Int
     let wall: WallTime
-    /// Whether the console writes, and the caller has signed in.
+    /// Whether the console allows writes and the caller has signed in.
     let mayChange: Bool
 
     var folder: RecipeNode? { RecipeNode(at: recipe.folder, root.view) }
@@ -18,7 +18,7 @@ struct RecipeCard {
         standing.entries.prefix(rows).map { (RecipeNode($0.node, root.view), $0) }
     }
 
-    /// The page draws `blocks`. The other members are for programs.
+    /// The card as JSON. The console's page renders `blocks`; the other fields are for programs that use the API.
     var json: JSONObject {
         let claims = recipe.kind == .queue ? recipe.claims(root.view) : nil
         return [

@@ -1,7 +1,8 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// One thing on a recipe's card. The page only draws it, and knows no layout of nodes.
+/// A display element on a recipe's card, such as a text, a time or a button. The web page renders cells without knowing
+/// the node layout of any recipe.
 struct RecipeCell: JSONValue {
     enum Tone: String { case good, wait, bad, calm, soft }
 
@@ -30,7 +31,7 @@ struct RecipeCell: JSONValue {
         Self(["text": String(bytes: text.utf8.prefix(24)), "tone": tone.rawValue])
     }
 
-    /// The state of a run, a change or a worker.
+    /// Returns a coloured tag for the state of a scheduled run, an agreement's change or a worker.
     static func outcome(_ word: String) -> Self {
         switch word {
         case "succeeded", "finished", "committed": tag(word, .good)
@@ -40,12 +41,13 @@ struct RecipeCell: JSONValue {
         }
     }
 
-    /// The time that has passed.
+    /// Returns a cell that shows the time elapsed from `start` to `end`, or to now if `end` is `nil`.
     static func since(_ start: Int64?, until end: Int64? = nil, isExact: Bool = true) -> Self {
         Self(["since": start, "until": end, "isBound": !isExact])
     }
 
-    /// - Parameter shown: the part of the data that a user has given.
+    /// Returns a preview of a node's data. `shown` is the byte range of the user's payload, if the data has an
+    /// envelope.
     static func data(of node: RecipeNode?, shown: Range<Int>? = nil) -> Self {
         guard let node else { return empty }
         guard let stat = node.stat else { return Self(["closed": true]) }

@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The cards of recipes that keep a value.
+/// Builds the console's cards for recipes that store a value: configurations, counters and id generators.
 enum ValueCards {
     static func configuration(_ card: RecipeCard, _ content: inout CardContent) {
         guard let stat = card.root.stat else { return }

@@ -1,13 +1,13 @@
-/// One of the things that a command can do. Its name is the command's first argument: `put` in `conclave queue put`.
+/// A subcommand, which is named by the command's first argument: `put` in `conclave queue put`.
 package struct ActionSpecification: Sendable {
     package let name: String
-    /// What stands after the name in the help: `PATH [NUMBER]`.
+    /// The synopsis that follows the action's name in the help, such as `PATH [NUMBER]`.
     package let usage: String
-    /// The fewest and the most arguments after the name.
+    /// The allowed number of arguments after the action's name.
     package let arguments: ClosedRange<Int>
     package let help: String
-    /// Whether a command to run stands after `--`. It must if ``arguments`` has no end; its program is the last of the fewest
-    /// then. Otherwise it may follow the arguments.
+    /// Whether the action accepts a command to run after `--`. If ``arguments`` has no upper bound, that command is
+    /// required, and its program name counts as the last required argument. Otherwise the command is optional.
     package let runsCommand: Bool
 
     package init(
@@ -20,9 +20,9 @@ package struct ActionSpecification: Sendable {
         self.help = help
     }
 
-    /// How many arguments stand before the command to run; `nil` if there need not be one.
+    /// The number of arguments before the command to run, or `nil` if the action does not require a command.
     var argumentsBeforeCommand: Int? { runsCommand && arguments.upperBound == .max ? arguments.lowerBound - 1 : nil }
 
-    /// Name and usage.
+    /// The action's name followed by its synopsis.
     package var call: String { usage.isEmpty ? name : "\(name) \(usage)" }
 }

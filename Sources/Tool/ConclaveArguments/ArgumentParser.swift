@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Divides a command line into options, arguments and the command behind `--`.
+/// Parses a command line into options, positional arguments and the command that follows `--`.
 ///
 /// Options are written `--name value`, `--name=value`, `-n value` or `-n=value`; switches take no value.
 package struct ArgumentParser: Sendable {
@@ -14,7 +14,7 @@ package struct ArgumentParser: Sendable {
         self.isProgram = isProgram
     }
 
-    /// - Parameter words: as ``ByteText``.
+    /// Parses and validates a command line whose words are encoded as ``ByteText``.
     package func parse(_ words: [String]) throws(UsageError) -> Arguments {
         var arguments = Arguments()
         var rest = words[...]
@@ -44,8 +44,9 @@ package struct ArgumentParser: Sendable {
         return arguments
     }
 
-    /// Checks words that stand before the name of the command.
-    /// - Returns: `false` if they are not only options, or the last one lacks its value.
+    /// Validates the words that precede the command's name, as in `conclave -s HOST config`.
+    ///
+    /// - Returns: `false` if any word is not part of an option, or if the last option lacks its value.
     package func takes(leading words: [String]) throws(UsageError) -> Bool {
         var (arguments, rest) = (Arguments(), (words + [command.name])[...])
         while rest.count > 1, let word = rest.popFirst() {
@@ -57,13 +58,14 @@ package struct ArgumentParser: Sendable {
 
     package static func isOption(_ word: String) -> Bool { word.hasPrefix("-") && word != "-" && Int(word) == nil }
 
-    /// Takes what stands behind `--`.
+    /// Stores the words that follow `--`, either as the command to run or as positional arguments.
     private func take(
         _ words: [String], for action: ActionSpecification?, into arguments: inout Arguments
     ) throws(UsageError) {
         let own = arguments.positional.count - 1
         if let action, let needed = action.argumentsBeforeCommand {
-            // Released scripts may have all arguments behind it. A program there means that one is missing.
+            // Existing scripts may put all arguments after `--`, so accept that. But if the first word there names a
+            // program, the user has left out an argument.
             if own < needed, let first = words.first, isProgram(ByteText.bytes(first)) {
                 throw UsageError("too few arguments before --; expected: \(action.call)")
             }
@@ -132,7 +134,7 @@ package struct ArgumentParser: Sendable {
         }
     }
 
-    /// Checks what follows the name of an action.
+    /// Validates the action's name and its arguments.
     private func checkAction(_ arguments: inout Arguments) throws(UsageError) {
         let names = command.actions.map(\.name)
         guard let name = arguments.positional.first else {

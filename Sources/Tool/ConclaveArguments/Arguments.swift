@@ -1,16 +1,16 @@
 import ConclaveCore
 
-/// A command line, divided.
+/// A parsed command line.
 package struct Arguments: Equatable, Sendable {
-    /// The values of every option that was given, by its long name; empty texts for switches.
+    /// The values of each option that was given, keyed by its long name. A switch has an empty string as its value.
     private var values: [String: [String]] = [:]
     package private(set) var positional: [String] = []
-    /// The same as ``ByteText``, which the values of options are too.
+    /// The positional arguments in the lossless ``ByteText`` encoding. Option values are stored in that encoding too.
     package private(set) var exactPositional: [String] = []
-    /// The command to run, where there is one.
+    /// The user's command to run, or `nil` if none was given.
     package internal(set) var command: [String]?
 
-    /// What the command is to do: its first argument, which the parser has checked.
+    /// The name of the subcommand, which is the first positional argument. The parser has already validated it.
     package var action: String { positional[0] }
 
     package func has(_ option: OptionSpecification) -> Bool { values[option.name] != nil }
@@ -19,13 +19,13 @@ package struct Arguments: Equatable, Sendable {
 
     package func texts(_ option: OptionSpecification) -> [String] { (values[option.name] ?? []).map(ByteText.readable) }
 
-    /// The value as it was given, be it text or not.
+    /// Returns the exact bytes of an option's value, which need not be valid UTF-8.
     package func bytes(_ option: OptionSpecification) -> [UInt8]? { values[option.name]?.last.map(ByteText.bytes) }
 
-    /// An argument as it was given, be it text or not.
+    /// Returns the exact bytes of a positional argument, which need not be valid UTF-8.
     package func bytes(at index: Int) -> [UInt8] { ByteText.bytes(exactPositional[index]) }
 
-    /// The names of what has to be text and is no UTF-8.
+    /// Describes the option values and file names that should be text but are not valid UTF-8.
     package func garbled(for command: CommandSpecification) -> [String] {
         let isNameOfFile = command.offers == .files || command.offers == .directories
         return command.options.filter { !$0.takesBytes && values[$0.name]?.allSatisfy(ByteText.isUTF8) == false }
@@ -42,7 +42,7 @@ package struct Arguments: Equatable, Sendable {
         return value
     }
 
-    /// A number that may have a fraction.
+    /// Parses an option's value as a floating-point number within `range`.
     package func number(_ option: OptionSpecification, in range: ClosedRange<Double>) throws(UsageError) -> Double? {
         guard let text = text(option) else { return nil }
         guard let value = Double(text), range.contains(value) else {
@@ -52,7 +52,7 @@ package struct Arguments: Equatable, Sendable {
         return value
     }
 
-    /// A time in one of the forms that `WrittenDuration` reads.
+    /// Parses an option's value as a duration, in any format that `WrittenDuration` accepts.
     package func duration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
         guard let text = text(option) else { return nil }
         guard let duration = WrittenDuration.parse(text) else {
@@ -61,7 +61,7 @@ package struct Arguments: Equatable, Sendable {
         return duration
     }
 
-    /// A time above zero, for options with which zero would make every attempt fail.
+    /// Parses a duration that must be greater than zero, for time limits where zero would make every attempt fail.
     package func positiveDuration(_ option: OptionSpecification) throws(UsageError) -> Duration? {
         let duration = try duration(option)
         guard duration != .zero else {
@@ -70,7 +70,7 @@ package struct Arguments: Equatable, Sendable {
         return duration
     }
 
-    /// - Parameter value: empty for a switch.
+    /// Records one occurrence of an option. `value` is empty for a switch.
     mutating func append(_ value: String, to option: OptionSpecification) {
         values[option.name, default: []].append(value)
     }

@@ -1,7 +1,7 @@
-/// Any bytes as a `String`, and back without a loss: arguments and lines need not be UTF-8.
+/// A lossless encoding of arbitrary bytes as a `String`, needed because arguments and input lines may not be UTF-8.
 ///
-/// A byte that is no part of a character stands as U+10FF00 plus its value, in the last block for private use. The characters of
-/// that block stand as their four bytes. Source: the same idea as Python's PEP 383.
+/// A byte that is not part of a valid character is encoded as U+10FF00 plus its value, in the last private use block.
+/// Real characters in that range are encoded as four such escaped bytes. Source: the same idea as Python's PEP 383.
 package enum ByteText {
     private static let base: UInt32 = 0x10FF00
 
@@ -11,7 +11,7 @@ package enum ByteText {
         while let first = rest.first {
             let length = max(1, (~first).leadingZeroBitCount)
             let character = plain(rest.prefix(length))
-            // Up to U+10FFFF every number is a scalar.
+            // The unwrap cannot fail, because every value from U+10FF00 to U+10FFFF is a valid scalar.
             text += character ?? String(Unicode.Scalar(base + UInt32(first))!)
             rest = rest.dropFirst(character == nil ? 1 : length)
         }
@@ -23,7 +23,7 @@ package enum ByteText {
         return text.unicodeScalars.flatMap { $0.value >= base ? [UInt8($0.value - base)] : Array($0.utf8) }
     }
 
-    /// Ordinary text: what is no UTF-8 becomes U+FFFD.
+    /// Converts an encoded string to ordinary text, replacing bytes that are not UTF-8 with U+FFFD.
     package static func readable(_ text: String) -> String {
         isEscaped(text) ? String(decoding: bytes(text), as: UTF8.self) : text
     }

@@ -1,37 +1,40 @@
-/// What a command is called, what it takes and how it explains itself. The parser, the help and the completion of shells are
-/// made from it.
+/// A command's name, arguments, options and documentation. The parser, the help and the shell completion scripts are
+/// all derived from it.
 package struct CommandSpecification: Sendable {
-    /// How a command line is divided after the name of the command.
+    /// The syntax of the words that follow the command's name.
     package enum Form: Sendable {
         /// Options and arguments in any order; `--` ends the options.
         case mixed
-        /// The first argument ends the options: what follows belongs to a language of its own.
+        /// Options must come first. Everything from the first positional argument on is passed to the command unparsed.
         case optionsFirst
-        /// Options and arguments in any order; after `--` stands a command that is run, unless the first argument is an action.
+        /// Options and arguments may be mixed, and a command to run follows `--`, unless the first argument names an
+        /// action.
         case runsCommand
     }
 
     package let name: String
     package let summary: String
-    /// What stands after the name in the usage line.
+    /// The synopsis that follows the command's name in the usage line.
     package let usage: String
     package let details: String
     package let form: Form
-    /// What the first argument can be, if it says what to do.
+    /// The subcommands that the first argument can name.
     package let actions: [ActionSpecification]
     package let options: [OptionSpecification]
-    /// Whether actions refuse options that mean nothing to them. Otherwise they ignore them.
+    /// Whether it is an error to give an action an option that does not apply to it. If not, the option is ignored.
     package let refusesIdleOptions: Bool
-    /// The fewest and the most arguments. Actions have their own.
+    /// The allowed number of positional arguments. An action has its own range instead.
     package let arguments: ClosedRange<Int>
-    /// What the shell offers for an argument.
+    /// The shell completions for positional arguments.
     package let offers: Offer
     /// Exit statuses beyond 0, 1 and 2, with what they mean.
     package let statuses: [(status: Int32, meaning: String)]
-    /// Whether it is left out of the list of commands.
+    /// Whether the command is omitted from the list of commands.
     package let isHidden: Bool
 
-    /// - Parameter besides: what it can do besides, if its first argument says so.
+    /// Creates a command with a main form.
+    ///
+    /// - Parameter besides: Additional subcommands that the first argument can select instead of the main form.
     package init(
         _ name: String, summary: String, usage: String, details: String = "", form: Form = .mixed,
         besides: [ActionSpecification] = [], options: [OptionSpecification] = [], arguments: ClosedRange<Int> = 0...0,
@@ -52,7 +55,7 @@ package struct CommandSpecification: Sendable {
         self.isHidden = isHidden
     }
 
-    /// A command that can do several things.
+    /// Creates a command whose first argument must name one of `actions`.
     package init(
         _ name: String, summary: String, usage: String = "ACTION PATH … [OPTIONS]", actions: [ActionSpecification],
         details: String = "", options: [OptionSpecification] = [], refusesIdleOptions: Bool = false,

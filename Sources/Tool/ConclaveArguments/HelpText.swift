@@ -10,7 +10,7 @@ package enum HelpText {
         return columns(rows, width: width)
     }
 
-    /// Two columns; the right one is wrapped and keeps its indentation.
+    /// Formats rows as two columns, wrapping the right column with a hanging indent.
     package static func columns(_ rows: [(String, String)], width: Int) -> String {
         let left = min(28, rows.map { $0.0.count }.max() ?? 0)
         var text = ""

@@ -4,21 +4,21 @@ package struct OptionSpecification: Hashable, Sendable {
     package let name: String
     /// The short name with its dash: `-t`.
     package let short: String?
-    /// What the value is called in the help; `nil` for a switch.
+    /// The placeholder for the value in the help, such as `TIME`, or `nil` for a switch.
     package let value: String?
-    /// Whether the value may be left out. It is then the empty text.
+    /// Whether the value may be omitted, in which case it is the empty string.
     package let isValueOptional: Bool
     package let help: String
-    /// Whether it may be given more than once.
+    /// Whether the option may be given more than once.
     package let repeats: Bool
-    /// What the shell offers as its value.
+    /// The shell completions for the option's value.
     package let offers: Offer
-    /// The actions of the command for which it means something; empty for all.
+    /// The actions to which the option applies. An empty list means all actions.
     package let actions: [String]
-    /// Whether its value need not be text.
+    /// Whether the value may be arbitrary bytes instead of UTF-8 text.
     package let takesBytes: Bool
 
-    /// An option of one of these names has its short form in every command.
+    /// The short names that these options have in every command.
     private static let shortNames = ["--count": "-n", "--quiet": "-q", "--timeout": "-t", "--verbose": "-v"]
 
     package init(
@@ -36,9 +36,9 @@ package struct OptionSpecification: Hashable, Sendable {
         takesBytes = false
     }
 
-    /// An option for some of a command's actions.
+    /// Creates an option that applies to only some of a command's actions.
     ///
-    /// - Parameter uses: names of actions with blanks between them, and what the option means there.
+    /// - Parameter uses: Pairs of space-separated action names and the option's help text for those actions.
     package init(
         _ name: String, short: String? = nil, value: String? = nil, repeats: Bool = false, offers: Offer = .nothing,
         takesBytes: Bool = false, for uses: KeyValuePairs<String, String>
@@ -56,7 +56,7 @@ package struct OptionSpecification: Hashable, Sendable {
         actions = uses.flatMap { names, _ in names.split(separator: " ").map(String.init) }
     }
 
-    /// Whether it means something for an action.
+    /// Returns whether the option applies to `action`.
     package func belongs(to action: String) -> Bool { actions.isEmpty || actions.contains(action) }
 
     package static let help = OptionSpecification("--help", short: "-h", help: "show this text")

@@ -1,6 +1,6 @@
 import ConclaveCommandKit
 
-/// The program. Everything that it does is in `ConclaveCommandKit`, where tests reach it.
+/// The entry point of `conclave`. All logic is in `ConclaveCommandKit`, so that tests can import it.
 @main
 struct Main {
     static func main() async { await ToolProcess.run() }

@@ -2,12 +2,13 @@ import ConclaveArguments
 import ConclaveCore
 
 extension Arguments {
-    /// A positional argument as the path of a recipe. What is wrong with it is said of the path as it was typed, not of
-    /// the nodes that a recipe would make there.
-    /// - Parameter allowsRoot: whether the recipe has its nodes below the path only, not beside it.
+    /// Validates a positional argument as a recipe's path. Checking here lets errors quote the path that the user
+    /// typed, instead of the path of a node that the recipe creates.
+    ///
+    /// - Parameter allowsRoot: Whether `/` is accepted. That requires a recipe that creates no siblings of its path.
     func path(at index: Int, allowsRoot: Bool = false) throws(UsageError) -> String {
         let typed = positional[index]
-        // Completion by Tab leaves a slash.
+        // Remove trailing slashes, which Tab completion leaves behind.
         var bytes = Array(typed.utf8)
         while bytes.count > 1, bytes.last == UInt8(ascii: "/") { bytes.removeLast() }
         let path = NodePath(utf8: bytes)

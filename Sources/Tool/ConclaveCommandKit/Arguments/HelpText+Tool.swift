@@ -17,7 +17,7 @@ extension HelpText {
             text += "\n" + wrap(String(paragraph), width: width)
         }
         text += "\n" + style.bold("Options:") + "\n" + options(of: command, width: width)
-        // What a command says of a status replaces what is true of it in general.
+        // A command's own description of an exit status replaces the general description.
         let own = command.statuses.map { ("\($0.status)", $0.meaning) }
         let general = ExitCode.meanings.prefix(3).map { ($0.status, $0.meaning) }
         let first = general.map { row in own.first { $0.0 == row.0 } ?? row }

@@ -1,18 +1,19 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// Where a server offers its files: `http://HOST:PORT` or `https://HOST:PORT`, with a path if it is not the usual one.
+/// The URL from which a backup reads a server's files: `http://HOST:PORT` or `https://HOST:PORT`, optionally with a
+/// custom path.
 package struct AdminAddress: Equatable, Sendable {
     package let isSecure: Bool
     package let host: String
     package let port: UInt16
-    /// Of the command `files`.
+    /// The URL path of the admin port's `files` command.
     package let path: String
 
-    /// Whether a text is meant to be an address, and not a file.
+    /// Returns whether `text` looks like a URL instead of a file name.
     package static func isMeant(by text: String) -> Bool { text.hasPrefix("http://") || text.hasPrefix("https://") }
 
-    /// `nil` also for an address with a password or a query.
+    /// Parses a URL. Returns `nil` if it is malformed, or contains credentials or a query.
     package init?(_ text: String) {
         guard Self.isMeant(by: text), text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && !"@?#".utf8.contains($0) })
         else { return nil }

@@ -5,7 +5,8 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// One connection to an admin port, made when it is needed. Calls block, and end early when their task is cancelled.
+/// An HTTP client for a server's admin port, which opens its single connection on demand. Calls block, but return early
+/// if their task is cancelled.
 final class AdminLink {
     typealias Failure = HTTPAnswer.Failure
 
@@ -15,7 +16,7 @@ final class AdminLink {
     private let loop: EventLoop
     private var line: Line?
 
-    /// How often a call that waits looks at its task.
+    /// The interval at which a blocked call checks whether its task has been cancelled.
     private static let glanceMilliseconds: Int64 = 200
 
     /// - Parameter tls: `nil` for plain HTTP.
@@ -28,10 +29,11 @@ final class AdminLink {
 
     func ask(_ request: [UInt8]) throws(Failure) -> HTTPAnswer {
         if let line {
-            // The server closes a connection that is idle. Only a new one tells whether something is wrong.
+            // The server closes idle connections, so a failure on a reused connection is retried on a new one.
             do { return try ask(request, on: line) } catch { if Task.isCancelled { throw error } }
         }
-        // A backup that follows outlives its certificate and its CA. A file that cannot be used leaves the old one.
+        // Reload the TLS files, because a continuous backup can outlive its certificate and its CA. If a new file is
+        // unusable, the old credentials stay in use.
         _ = tls?.refresh()
         return try ask(request, on: try connect())
     }
@@ -57,7 +59,8 @@ final class AdminLink {
         for target in addresses {
             let (line, share) = (Line(loop), max(1, connectMilliseconds / Int64(addresses.count)))
             do {
-                // The socket and TLS each have their share, and end by themselves.
+                // The TCP connect and the TLS handshake each time out after `share`, so this longer timeout is only a
+                // backstop.
                 try wait(3 * share) { [host = address.host, tls] in line.dial(target, host, tls, share, $0) } as Void
                 return line
             } catch { failure = Failure(message: "cannot connect: \(error.message)") }
@@ -81,7 +84,7 @@ final class AdminLink {
     }
 }
 
-// SAFETY: After `init`, it is used only in work that is submitted to its loop, and in callbacks of that loop.
+// SAFETY: After `init`, an instance is used only on its event loop, in submitted work and in callbacks.
 private final class Line: ConnectionDelegate, @unchecked Sendable {
     typealias Failure = HTTPAnswer.Failure
 

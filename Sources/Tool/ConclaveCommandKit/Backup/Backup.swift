@@ -3,21 +3,23 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveSystem
 
-/// A backup on the real disk, locked for writing. Every call blocks.
+/// A backup folder on the local disk, locked for writing. All methods perform blocking I/O.
 package final class Backup {
     private var copier: BackupCopier<BackupDisk>
     private let remote: RemoteFiles?
     private let lock: DirectoryLock
-    /// What an operator should know.
+    /// Problems found while opening the folder, which should be shown to the operator.
     package let warnings: [String]
-    /// How many parts have gone because of their age.
+    /// The number of parts that have been removed because they were older than the retention time.
     package private(set) var removedParts = 0
 
     package init(of origin: BackupOrigin, at path: String, checksDigests: Bool, keepMilliseconds: Int64?) throws {
-        // With the plain disk a new backup belongs to who makes it, wherever it lies.
+        // Use `FileDisk` here, so that a new backup folder is owned by the current user and not by the owner of its
+        // parent.
         var folder = BackupFolder(path, disk: FileDisk())
         let tolerated = [DirectoryLock.fileName, "lost+found"]
-        // Asked twice: a foreign folder gets no lock file, and only the answer under the lock counts.
+        // Check the folder before locking, so that an unrelated folder gets no lock file. Check it again afterwards,
+        // because only the result under the lock is reliable.
         _ = try folder.prepare(tolerating: tolerated)
         lock = try Self.lock(path, against: "another backup")
         let isNew = try !folder.prepare(tolerating: tolerated)
@@ -29,24 +31,25 @@ package final class Backup {
         (copier.checksDigests, copier.keepMilliseconds) = (checksDigests, keepMilliseconds)
     }
 
-    /// What is durable.
+    /// The catalog of the data that has been durably written to the backup.
     package var catalog: BackupCatalog { copier.published }
-    /// Whether the files alone cannot tell what is committed. It changes when a server becomes a member of an ensemble.
+    /// Whether the ensemble must be asked which transactions are committed, because the server's files do not show it.
+    /// This becomes true when a standalone server joins an ensemble.
     package var needsWitness: Bool { !copier.source.standsAlone }
     /// Whether the last round has copied everything that was committed when it began.
     package var isCurrent: Bool { copier.isCurrent }
 
     package func takeProgress() -> BackupProgress { copier.takeProgress() }
 
-    /// One round of ``BackupCopier``; it ends early when the task is cancelled.
+    /// Runs one round of ``BackupCopier``, which ends early if the task is cancelled.
     ///
-    /// Old parts go after a round that has worked, or when the disk is full.
+    /// Expired parts are removed after a successful round, or when the disk is full.
     package func copy(now: WallTime, witness: (session: SessionID, committed: Zxid)?) throws(StorageError) {
         let witness = witness.map { BackupCopier<BackupDisk>.Witness(session: $0.session, committed: $0.committed) }
         let (before, oldest) = (catalog.parts, copier.keepMilliseconds.map { now.milliseconds - $0 })
         defer { removedParts += before.prefix { $0.start < catalog.parts.first?.start ?? .zero }.count }
         remote?.resume()
-        // Each turn but the last removes a part.
+        // The loop terminates, because it retries only after removing a part.
         while true {
             do { return try copier.copy(now: now, witness: witness) { Task.isCancelled } } catch {
                 guard error.code == .full else { throw error }

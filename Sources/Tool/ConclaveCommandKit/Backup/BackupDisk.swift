@@ -1,9 +1,11 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// The disk of backups and restores: this machine's, and for reading also the files of a server behind its admin port.
+/// The `Disk` for backups and restores. It writes to the local disk, and reads either locally or from a server's admin
+/// port.
 ///
-/// What root makes belongs to the owner of the folder that it is made in, so that this user can go on with it.
+/// When it runs as root, new files are given to the owner of their folder, so that this user can keep working with
+/// them.
 struct BackupDisk: Disk {
     enum File {
         case local(FileDisk.File)
@@ -11,7 +13,7 @@ struct BackupDisk: Disk {
     }
 
     private var disk: FileDisk
-    /// Stands for every path that is looked at or opened for reading.
+    /// If set, every listing, existence check and read goes to this server instead of the local disk.
     private let remote: RemoteFiles?
 
     /// - Parameter closesFolders: see ``FileDisk/closesFolders``.

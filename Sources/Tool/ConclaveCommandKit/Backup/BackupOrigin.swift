@@ -3,13 +3,13 @@ import ConclaveServer
 import ConclaveStorage
 import ConclaveSystem
 
-/// The server of which a backup is taken: its files, and where it serves clients as far as that is known.
+/// The server that is being backed up: its files, and its client addresses if they are known.
 package struct BackupOrigin {
     let files: LiveDataReader<BackupDisk>
     let remote: RemoteFiles?
-    /// `HOST:PORT` without TLS.
+    /// The server's plaintext client address, as `HOST:PORT`.
     package private(set) var plainAddress: String?
-    /// `HOST:PORT` with TLS.
+    /// The server's TLS client address, as `HOST:PORT`.
     package private(set) var secureAddress: String?
 
     /// - Parameter path: a server's data directory or configuration file.
@@ -32,7 +32,7 @@ package struct BackupOrigin {
         }
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs ?? data, disk: BackupDisk())
         try files.open()
-        // Snapshots alone would pass for a backup that is up to date.
+        // Refuse a directory without logs, because a backup of only its snapshots would wrongly appear up to date.
         guard logs != nil || files.hasLogs || files.synced != nil else {
             throw StorageError(
                 .layout, file: files.path, "no log is here; name the server's configuration file, or --log-dir")

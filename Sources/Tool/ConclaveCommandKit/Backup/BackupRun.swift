@@ -4,20 +4,22 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveSystem
 
-/// The rounds of `conclave backup`, and what it tells of them.
+/// Runs the copy rounds of `conclave backup` and reports their results.
 struct BackupRun {
     let backup: Backup
-    /// `nil` if nobody is to be asked.
+    /// The client that asks the ensemble what is committed, or `nil` with `--offline`.
     let ensemble: CommitWitness?
     let console: Console
 
-    /// Decided anew for each round: a standalone server may become a member of an ensemble.
+    /// The ensemble client, if the backup needs it. This is checked in every round, because a standalone server may
+    /// join an ensemble.
     private var witness: CommitWitness? { backup.needsWitness ? ensemble : nil }
 
     private static let pause = Duration.milliseconds(200)
-    /// A purge or a cut in the middle of a round fails it once. What fails so often is reported.
+    /// The number of attempts before a round's failure is reported. A single attempt can fail because the server purges
+    /// or truncates a file meanwhile.
     private static let tries = 3
-    /// So many rounds the server's log may take to show what the ensemble has committed.
+    /// The number of rounds to wait for the server's log to catch up with what the ensemble has committed.
     private static let patience = 25
     private static let silence = Duration.seconds(30)
     private static let pauseAfterFailure = Duration.seconds(5)
@@ -35,7 +37,7 @@ struct BackupRun {
         if let doubt { throw doubt }
     }
 
-    /// Returns when the task is cancelled.
+    /// Copies continuously until the task is cancelled.
     func follow() async throws {
         await witness?.ask()
         var total = BackupProgress()
@@ -47,7 +49,7 @@ struct BackupRun {
         var wasAlone = !backup.needsWitness
         var (trouble, doubts): (String?, Int) = (nil, 0)
         var pause = Self.pause
-        // A sleep fails only by cancellation, which is the end.
+        // `Task.sleep` throws only on cancellation, which ends the loop.
         while (try? await Task.sleep(for: pause)) != nil {
             if wasAlone, backup.needsWitness {
                 let next = witness.map { "asking \($0.servers) what is committed" }
@@ -71,7 +73,7 @@ struct BackupRun {
         summarise(total, with: console.report)
     }
 
-    /// Apart from the rounds: an ensemble that does not answer must not hold up the copying.
+    /// Polls the ensemble in a separate task, so that an unresponsive ensemble does not delay the copying.
     private static func keepAsking(_ witness: CommitWitness) -> Task<Void, any Error> {
         Task {
             while true {
@@ -100,7 +102,7 @@ struct BackupRun {
                 return try backup.copy(
                     now: answer?.askedAt ?? SystemClock.wallTime(), witness: answer.map { ($0.session, $0.committed) })
             } catch {
-                // A link that is silent has been waited for long enough.
+                // Do not retry an attempt that has already waited a long time for an unresponsive connection.
                 let isSlow = SystemClock.now() > began.advanced(by: Self.silence)
                 if attempt == Self.tries || isSlow { throw error }
             }
@@ -108,7 +110,7 @@ struct BackupRun {
         }
     }
 
-    /// Why the backup is not known to be up to date.
+    /// The reason why the backup cannot be confirmed as up to date, or `nil` if there is none.
     private var doubt: ToolFailure? {
         guard let witness, !backup.isCurrent else { return nil }
         guard let latest = witness.latest else {

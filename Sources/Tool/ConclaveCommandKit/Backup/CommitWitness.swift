@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Asks an ensemble how far it has committed. It connects when it is first asked.
+/// Asks an ensemble for its latest committed zxid. The connection is opened on the first request.
 final class CommitWitness: Sendable {
     struct Answer: Sendable {
         let askedAt: WallTime
@@ -16,13 +16,14 @@ final class CommitWitness: Sendable {
     let client: EnsembleClient
     private let state = Mutex<Result<Answer, ZooKeeperError>?>(nil)
 
-    /// Asks the servers that the command line or the environment names, or else the one of which the backup is taken.
+    /// Uses the servers named on the command line or in the environment, or else the server that is being backed up.
     init(_ arguments: Arguments, _ context: ToolContext, for origin: BackupOrigin) throws {
         var options = try ConnectionOptions.options(arguments, context)
         var servers = arguments.text(ConnectionOptions.server) ?? context.environment["CONCLAVE_SERVER"]
         let wantsTLS = options.tls != nil || origin.isSecure
         if origin.isRemote, wantsTLS, origin.secureAddress == nil {
-            // TLS is meant for the admin port then. A password must not leave without it, and a proof of one only on request.
+            // The server has no TLS client port, so the TLS options are meant only for the admin port. Never send a
+            // digest password in plaintext, and use other credentials only if the user named the servers explicitly.
             options.tls = nil
             options.credentials.removeAll { servers == nil || $0.scheme == "digest" }
         } else if origin.isRemote, wantsTLS || servers == nil && origin.plainAddress == nil {
@@ -43,7 +44,8 @@ final class CommitWitness: Sendable {
         do throws(ZooKeeperError) {
             try await session.sync()
             if answer?.session != session.sessionID {
-                // Changes nothing, and shows even a local session in the log. It is logged also if it is refused.
+                // This no-op transaction makes the session appear in the log, even if it is a local session. Errors are
+                // ignored, because a refused transaction is logged too.
                 _ = try? await session.transaction([.check("/")])
             }
             let answer = Answer(askedAt: now, session: session.sessionID, committed: session.lastZxidSeen)

@@ -1,18 +1,18 @@
 import ConclaveAdmin
 import ConclaveCore
 
-/// An answer as a client reads it. Only a body with a `Content-Length` is read: the admin port sends no other.
+/// An HTTP response as parsed by a client. Only bodies with a `Content-Length` are supported, because the admin port
+/// sends no others.
 struct HTTPAnswer: Sendable {
     struct Failure: Error { let message: String }
 
     let status: Int
-    /// By their names in lower case.
+    /// The header values, keyed by lower-case name.
     private(set) var headers: [String: String] = [:]
     private(set) var body: [UInt8] = []
     private var length = 0
 
-    /// Reads the head.
-    /// - Returns: `nil` while it is not whole.
+    /// Parses the status line and headers. Returns `nil` if they have not arrived completely.
     init?(beginning bytes: [UInt8]) throws(Failure) {
         let (start, ending) = (Array("HTTP/1.".utf8), Array("\r\n\r\n".utf8))
         guard bytes.starts(with: start) || start.starts(with: bytes) else {
@@ -40,6 +40,6 @@ struct HTTPAnswer: Sendable {
 
     mutating func append(_ bytes: ArraySlice<UInt8>) { body += bytes.prefix(length - body.count) }
 
-    /// A header that holds a number without a sign.
+    /// Returns a header's value as an unsigned number.
     func number(_ header: String) -> Int? { headers[header].flatMap { Int(digits: $0.utf8) } }
 }

@@ -3,7 +3,7 @@ import ConclaveBackup
 import ConclaveCore
 import ConclaveStorage
 
-/// The moments of a backup, as people type and read them.
+/// Parses and formats the restore points of a backup.
 package enum MomentText {
     /// Reads `latest`, `0x100000a3f`, `10m ago`, `@1798222822`, or a ``PastedTime`` such as `2026-03-01 14:05:09.250`.
     ///
@@ -30,11 +30,11 @@ package enum MomentText {
                     + "@1798222822, or latest, not \"\(text)\"")
         }
         if let offset = pasted.offset { return .time(shown - offset) }
-        // Every time zone is a number of quarter hours away.
+        // Find the instants with this local time by trying every UTC offset. All offsets are multiples of 15 minutes.
         var matches = (-56...56).map { shown + Int64($0) * 900_000 }
             .filter { PastedTime(local($0))?.clock(now: now) == shown }
         if let name = pasted.zoneName {
-            // One name stands for several zones, so only this machine's is believed.
+            // Zone abbreviations are ambiguous, so accept only the abbreviation of this machine's time zone.
             matches.removeAll { zoneName($0).lowercased() != name }
             if matches.isEmpty {
                 throw UsageError(
@@ -47,13 +47,13 @@ package enum MomentText {
         return .time(matches[0])
     }
 
-    /// Hexadecimal as zxids are printed, or decimal as tokens are.
+    /// Parses a zxid in hexadecimal with `0x`, or in decimal, which is how fencing tokens are printed.
     static func zxid(_ text: String) -> Zxid? {
         let number = text.hasPrefix("0x") ? Int64(text.dropFirst(2), radix: 16) : Int64(text)
         return number.flatMap { $0 >= 0 ? Zxid(rawValue: $0) : nil }
     }
 
-    /// What can be restored, and what cannot.
+    /// Returns a table of the backup's restorable ranges, unconfirmed ranges and gaps.
     static func lines(_ catalog: BackupCatalog) -> [String] {
         var rows: [[String]] = []
         var before: BackupPart?
@@ -75,7 +75,8 @@ package enum MomentText {
         return rows.isEmpty ? ["nothing can be restored yet"] : Columns.table(rows)
     }
 
-    /// Seconds since 1970 with a fraction or none. Thirteen digits are milliseconds, as in a node's `ctime`.
+    /// Parses seconds since 1970, with an optional fraction, into milliseconds. A 13-digit number is read as
+    /// milliseconds, like a node's `ctime`.
     private static func unixTime(_ text: Substring) -> Int64? {
         if let milliseconds = PastedTime.number(text, digits: 13...13) { return milliseconds }
         let whole = text.prefix { $0 != "." }
@@ -85,7 +86,7 @@ package enum MomentText {
         return seconds * 1_000 + fraction
     }
 
-    /// `1h30m`, `1h 30min`, `90 minutes`, `an hour`.
+    /// Parses a duration such as `1h30m`, `1h 30min`, `90 minutes` or `an hour`.
     private static func age(_ words: ArraySlice<Substring>) -> Duration? {
         let units: [Substring: Substring] = [
             "day": "d", "hour": "h", "hr": "h", "minute": "m", "min": "m", "second": "s", "sec": "s",

@@ -2,11 +2,11 @@ import ConclaveCore
 
 /// A date with a time of day, as programs print them: ISO 8601 and RFC 3339, RFC 2822, `date`, Java, Go, log4j, git, syslog.
 ///
-/// Forms such as `03/01/2026` are not read: they mean another day in another country.
+/// Formats such as `03/01/2026` are rejected, because the order of day and month differs between countries.
 struct PastedTime {
-    /// East of Greenwich, in milliseconds; `nil` if the text has none.
+    /// The UTC offset in milliseconds, positive east of Greenwich, or `nil` if the text has none.
     private(set) var offset: Int64?
-    /// In lower case, such as `cet`. It counts only without an offset.
+    /// The time zone abbreviation in lower case, such as `cet`. It is ignored if there is an offset.
     private(set) var zoneName: String?
     private var year: Int64?
     private var month: Int64?
@@ -34,8 +34,9 @@ struct PastedTime {
         }
     }
 
-    /// Date and time as milliseconds since 1970, as if they were UTC; `nil` if there is no such day or time.
-    /// - Parameter now: a date without a year is the last one that is not after tomorrow.
+    /// Returns the date and time as milliseconds since 1970, treating them as UTC, or `nil` if they are invalid.
+    ///
+    /// - Parameter now: The current time. A date without a year means its latest occurrence up to tomorrow.
     func clock(now: WallTime) -> Int64? {
         guard let month, let day, var time, (1...12).contains(month) else { return nil }
         if let isAfternoon {
@@ -49,7 +50,8 @@ struct PastedTime {
         return date.number * 24 * Self.hour + time
     }
 
-    /// The digits of a second's fraction as milliseconds. Finer ones are dropped, as servers do.
+    /// Converts the fractional digits of a second to milliseconds. Further digits are truncated, as in the servers'
+    /// timestamps.
     static func milliseconds(ofFraction digits: Substring) -> Int64? {
         digits.isEmpty || !digits.allSatisfy(\.isNumber) ? nil : number((digits + "00").prefix(3), digits: 3...3)
     }
@@ -106,7 +108,7 @@ struct PastedTime {
         return agree(on: (shift.first == "-" ? -60_000 : 60_000) * (hours * 60 + minutes))
     }
 
-    /// Go prints the zone twice: `+0000 UTC`.
+    /// Sets the offset. Repeating the same offset is allowed, because Go prints the zone twice: `+0000 UTC`.
     private mutating func agree(on milliseconds: Int64) -> Bool {
         offset == milliseconds || Self.set(&offset, milliseconds)
     }

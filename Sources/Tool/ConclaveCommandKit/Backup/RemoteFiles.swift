@@ -5,8 +5,8 @@ import ConclaveTLS
 
 /// The files of a server, read through the command `files` of its admin port (``ServedFiles``). Every call blocks.
 ///
-/// After a failure every call fails until ``resume()``. A backup steps over a file that cannot be read, and must not take a
-/// broken link for that: it would leave a gap.
+/// After one failure, every call fails until ``resume()``. The backup skips unreadable files, and would leave a gap if
+/// it mistook a broken connection for a single unreadable file.
 package final class RemoteFiles {
     struct File {
         let path: String
@@ -15,16 +15,16 @@ package final class RemoteFiles {
     }
 
     let address: AdminAddress
-    /// The server's ports for clients, as of the last answer.
+    /// The server's client ports, as reported in its last response.
     private(set) var ports: (plain: Int?, secure: Int?)
     private let link: AdminLink
     private let authorization: [UInt8]
     private var failure: DiskError?
     private var lastHandle = 0
-    /// The server is told with the next request.
+    /// The handles closed since the last request. The next request tells the server to close them.
     private var closed: [Int] = []
 
-    /// - Parameter authorization: the value of that header, without line breaks.
+    /// - Parameter authorization: The value of the `Authorization` header. It must not contain line breaks.
     package init(
         _ address: AdminAddress, authorization: [UInt8], tls: TLSSource?, connectMilliseconds: Int64
     ) throws(ZooKeeperError) {
@@ -32,7 +32,7 @@ package final class RemoteFiles {
         (self.address, self.authorization) = (address, authorization)
     }
 
-    /// What stands for the server's `dataDir` and `dataLogDir` in paths.
+    /// The virtual paths that represent the server's `dataDir` and `dataLogDir`.
     var directories: (data: String, logs: String) { (address.origin + "/data", address.origin + "/logs") }
 
     func resume() { failure = nil }
@@ -121,7 +121,7 @@ package final class RemoteFiles {
             return
                 "no files are offered here. Apache's server and earlier releases are backed up from their data directory"
         }
-        // The value of "error" in the JSON, as far as it is harmless on a terminal.
+        // Extract the JSON field "error", keeping only printable ASCII so that it is safe to show on a terminal.
         let text = String(bytes: answer.body.prefix(1_000).filter { $0 >= 0x20 && $0 < 0x7F })
         let reason = text.split(separator: "\"").drop { $0 != "error" }.dropFirst(2).first
         let hint = [401, 403].contains(answer.status) ? "; a backup needs the super user (--auth)" : ""

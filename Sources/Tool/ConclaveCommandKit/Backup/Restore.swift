@@ -5,10 +5,11 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveWire
 
-/// Makes data directories from a backup on the real disk. Every call blocks.
+/// Creates servers' data directories from a backup on the local disk. All methods perform blocking I/O.
 package struct Restore {
     package var checksDigests = true
-    /// Whether the numbers that the restore uses up are noted in the backup. If not, the backup is only read.
+    /// Whether the restore records its high-water marks (zxids and sequence numbers) in the backup, so that later
+    /// restores do not reuse them. If `false`, the backup is only read.
     package var records = true
     private let targets: [RestoredDirectory]
     private var folder: BackupFolder<BackupDisk>
@@ -18,7 +19,8 @@ package struct Restore {
         folder = BackupFolder(path, disk: BackupDisk())
     }
 
-    /// Why the numbers cannot be noted, as far as that shows without writing.
+    /// The reason why the high-water marks cannot be recorded in the backup, as far as that can be detected without
+    /// writing.
     package var obstacle: StorageError? {
         let disk = FileDisk()
         let place = disk.owner(of: folder.restoresPath) == nil ? folder.path : folder.restoresPath
@@ -26,8 +28,8 @@ package struct Restore {
         return Self.unrecordable(StorageError(.disk, file: place, "\(reason)"))
     }
 
-    /// After ``run(_:approve:)``: the user id of files that the server may be unable to use. They are root's, or not those of the
-    /// directory's owner.
+    /// The user id that owns the restored files, if the server may be unable to use them because that user is root or
+    /// differs from the directory's owner. Read this after ``run(_:approve:)``.
     package var doubtfulOwner: UInt32? {
         let disk = FileDisk()
         for target in targets {
@@ -38,9 +40,10 @@ package struct Restore {
         return nil
     }
 
-    /// All directories are durable when it returns. Numbers are used up only after all data is written.
+    /// Performs the restore. All directories are durable on return. The high-water marks are recorded only after all
+    /// data has been written.
     ///
-    /// - Parameter approve: sees the report before anything is written, and says whether to go on.
+    /// - Parameter approve: Receives the report before anything is written, and returns whether to continue.
     package mutating func run(_ order: RestoreOrder, approve: (RestoreReport) throws -> Bool) throws -> RestoreReport {
         let disk = BackupDisk(closesFolders: true)
         var reader = try BackupReader(folder, checksDigests: checksDigests)
@@ -57,7 +60,8 @@ package struct Restore {
             locks.append(try Backup.lock(target.path, against: "a server"))
             try target.checkIsFree(on: disk)
         }
-        // Restores with the same result are one history: each machine may run its own.
+        // Derive the history id from the restored state. Each machine may run its own restore, and identical results
+        // must get the same id.
         var origin = SeededRandom(
             seed: UInt64(bitPattern: snapshot.digest.digest.value ^ (try folder.history()?.rawValue ?? 0)))
         var random = SeededRandom(seed: origin.next() ^ UInt64(bitPattern: snapshot.digest.zxid.rawValue))
@@ -81,7 +85,7 @@ package struct Restore {
                 throw StorageError(
                     .misuse, file: folder.path, "another restore has taken the same numbers meanwhile; try again")
             }
-            // Changes nothing, and shows before the work whether the record can be written.
+            // Rewrite the unchanged record, to find out before the restore starts whether it is writable.
             try folder.publish(before)
             return lock
         } catch {

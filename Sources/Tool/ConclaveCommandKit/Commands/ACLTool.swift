@@ -2,12 +2,12 @@ import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 
-/// `conclave acl`: finds nodes that are open to everybody, and closes them.
+/// `conclave acl`: finds nodes that any client may access, and sets ACLs.
 package enum ACLTool: ToolCommand {
     static let recursive = OptionSpecification("--recursive", short: "-R", for: ["set": "also all nodes below PATH"])
     static let readable = OptionSpecification("--readable", for: ["check": "also nodes that everybody may only read"])
 
-    /// Nodes that are asked about together.
+    /// The number of nodes for which requests are sent concurrently.
     private static let batch = 200
 
     package static let specification = CommandSpecification(
@@ -55,14 +55,14 @@ package enum ACLTool: ToolCommand {
         }
     }
 
-    /// Goes through a subtree and on past nodes that refuse. Takes memory for all paths.
+    /// Traverses a subtree, and continues past nodes that deny access. It keeps all paths in memory.
     private struct Walk {
         let client: ZooKeeperClient
         let root: String
         let console: Console
         private(set) var isComplete = true
 
-        /// Parents before their children.
+        /// Returns all paths in the subtree, with parents before their children.
         mutating func paths() async throws -> [String] {
             var (all, level) = ([String](), [root])
             while !level.isEmpty {
@@ -74,7 +74,7 @@ package enum ACLTool: ToolCommand {
             return all
         }
 
-        /// - Returns: the answers that are not `nil`, in the order of the paths.
+        /// Runs `question` for each path, and returns the results that are not `nil` in the order of the paths.
         mutating func ask<Answer: Sendable>(
             _ paths: [String], _ question: @escaping @Sendable (String) async throws -> Answer?
         ) async throws -> [Answer] {

@@ -6,7 +6,7 @@ import ConclaveStorage
 import ConclaveSystem
 import ConclaveTLS
 
-/// `conclave backup`
+/// `conclave backup`: copies a server's logs and snapshots for point-in-time restore.
 package enum BackupTool: ToolCommand {
     static let follow = OptionSpecification("--follow", short: "-f", help: "go on copying until the command is ended")
     static let keep = OptionSpecification(
@@ -71,7 +71,7 @@ package enum BackupTool: ToolCommand {
         guard AdminAddress.isMeant(by: source) else {
             return try BackupOrigin(path: source, logDirectory: arguments.text(logDirectory))
         }
-        // The text is not quoted: it may hold a password.
+        // The error does not quote the address, because it may contain a password.
         guard let address = AdminAddress(source) else {
             throw UsageError(
                 "an admin port is named as http://HOST:PORT or https://HOST:PORT; a password goes into --auth")

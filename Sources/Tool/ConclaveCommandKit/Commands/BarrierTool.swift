@@ -99,7 +99,7 @@ package enum BarrierTool: ToolCommand {
 
         var name: String { identity ?? "\(ProcessEnvironment.hostName):\(ProcessEnvironment.processID)" }
 
-        /// Tells a number.
+        /// Prints a numeric result as the text `words`, or as a JSON object with `key`. Prints nothing with `--quiet`.
         func tell(_ number: Int, _ key: String, _ words: String, _ console: Console) {
             guard !isQuiet else { return }
             console.line(isJSON ? JSON.object([(key, .integer(Int64(number)))]).text : words)

@@ -2,7 +2,7 @@ import ConclaveArguments
 import ConclaveIdentity
 import ConclaveSystem
 
-/// `conclave certificates`: an authority, and certificates for servers and clients.
+/// `conclave certificates`: creates a certificate authority (CA), and issues and revokes certificates.
 package enum CertificatesTool: ToolCommand {
     static let localHosts = ["localhost", "127.0.0.1", "::1"]
     static let defaultDays = 365

@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave commands`: a console's commands to many clients.
+/// `conclave commands`: broadcasts commands to many clients and tracks their acknowledgements.
 package enum CommandsTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print one JSON object a line")
     static let wait = OptionSpecification("--wait", for: ["publish": "wait until every client has acknowledged"])
@@ -106,11 +106,13 @@ package enum CommandsTool: ToolCommand {
                     try context.console.deliver(
                         arguments.has(json) ? Array(object.text.utf8) : command.data, isLine: true)
                 } catch {
-                    // Only a handler that is cancelled leaves its command unacknowledged.
+                    // The command was not printed. Cancel the task, because only a cancelled handler leaves its command
+                    // unacknowledged.
                     withUnsafeCurrentTask { $0?.cancel() }
                     throw error
                 }
-                // The acknowledgement of the last one is still written: its handler returns.
+                // Stop after `--count` commands. The last command is still acknowledged, because its handler returns
+                // normally.
                 if await counter.next() == limit { withUnsafeCurrentTask { $0?.cancel() } }
                 return CommandOutcome("printed")
             }
@@ -135,7 +137,7 @@ package enum CommandsTool: ToolCommand {
         }
     }
 
-    /// Shows on a terminal how many have acknowledged, until all have or the time is over.
+    /// Waits until all clients have acknowledged a command or the timeout passes, and shows the progress on a terminal.
     private static func waitUntilDone(
         _ number: Int32, _ channel: CommandChannel, _ time: Duration?, _ context: ToolContext
     ) async throws -> Int32 {

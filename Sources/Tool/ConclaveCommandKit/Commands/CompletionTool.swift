@@ -1,6 +1,6 @@
 import ConclaveArguments
 
-/// `conclave completion`: what shells need to complete the commands of this tool.
+/// `conclave completion`: prints a Tab completion script for a shell.
 package enum CompletionTool: ToolCommand {
     package static let specification = CommandSpecification(
         "completion", summary: "print a script that lets bash, zsh or fish complete commands", usage: "bash|zsh|fish",

@@ -81,7 +81,8 @@ package enum ConfigTool: ToolCommand {
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
-            // Going back must not cost what one could go back to.
+            // A rollback defaults to the largest history limit, so that it does not trim versions that a later rollback
+            // may need.
             let limit = kept ?? (action == "rollback" ? RecipeLimits.history.value : 0)
             let value = Value(client, at: path, options: .init(historyLimit: limit))
             switch action {
@@ -162,17 +163,18 @@ package enum ConfigTool: ToolCommand {
         context.console.line(head + DataText.text(revision.value, forTerminal: context.console.isTerminal))
     }
 
-    /// What a watcher has shown, over all of its sessions.
+    /// The progress of `config watch`, which is kept across sessions.
     private struct Seen {
         let limit: Int?
         var count = 0
         /// Whether the command has failed for the last value.
         var hasFailed = false
-        /// With its date: an ensemble that was set up anew uses the same zxids again.
+        /// The last revision handled. Its time is compared too, because a recreated ensemble reuses zxids.
         var last: (zxid: Zxid, writtenMilliseconds: Int64)?
     }
 
-    /// - Parameter receive: returns whether the value has been applied; `nil` if it is to be printed.
+    /// - Parameter receive: Applies a value and returns whether that succeeded, or returns `nil` to have the value
+    ///   printed.
     private static func watch(
         _ value: Value, _ seen: inout Seen, _ arguments: Arguments, _ context: ToolContext,
         _ receive: (ConfigurationRevision<[UInt8]>) async throws -> Bool?

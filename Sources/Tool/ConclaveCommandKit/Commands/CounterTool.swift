@@ -3,7 +3,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// `conclave counter`: a number that everybody sees and changes.
+/// `conclave counter`: reads and updates a shared counter.
 package enum CounterTool: ToolCommand {
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", for: ["add compare": "try at most this long (default: no limit)"])

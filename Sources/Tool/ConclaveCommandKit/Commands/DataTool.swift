@@ -75,13 +75,14 @@ package enum DataTool: ToolCommand {
         }
         let source = ConfigurationSource(
             file: path, environment: context.environment, hostName: HostFacts.current.hostName)
-        // Warnings about the configuration are the server's business.
+        // Configuration warnings are discarded here, because the server reports them itself.
         var warnings: [String] = []
         let configuration = try source.load(warnings: &warnings).configuration
         return (configuration.dataDirectory, arguments.text(logDirectory) ?? configuration.logDirectory)
     }
 
-    /// The server would never find a decision in any other folder, such as its `dataLogDir`.
+    /// Throws unless `path` is a server's `dataDir`. The server would never find a decision in any other folder, such
+    /// as its `dataLogDir`.
     private static func checkDataDirectory(_ path: String) throws {
         var disk = FileDisk()
         guard try !disk.exists(PathText.join(path, FileName.serverID)) else { return }
@@ -98,10 +99,11 @@ package enum DataTool: ToolCommand {
         }
     }
 
-    /// A decision that is recorded beside a running server could take effect at an unplanned restart, months later.
+    /// Throws if a server is running on the directory. A decision recorded now could take effect at an unplanned
+    /// restart, months later.
     private static func refuseRunningServer(in directory: String) throws {
         var disk = FileDisk()
-        // A lock file that root had created would keep the server's own user out.
+        // Do not create the lock file if it is missing. If root created it, the server's user could not open it.
         guard try disk.exists(PathText.join(directory, DirectoryLock.fileName)) else { return }
         do throws(DirectoryLock.Failure) { _ = try DirectoryLock(directory) } catch {
             guard case .inUse = error else { throw ToolFailure("\(error)") }

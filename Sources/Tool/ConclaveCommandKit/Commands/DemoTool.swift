@@ -14,7 +14,7 @@ package enum DemoTool: ToolCommand {
             """,
         statuses: [(ExitCode.failed, "one of the checks failed")])
 
-    /// No chapter takes longer; one that does hangs.
+    /// The timeout for one chapter. A chapter that takes longer is assumed to hang.
     private static let chapterLimit = Duration.seconds(30)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
@@ -44,7 +44,7 @@ package enum DemoTool: ToolCommand {
         ]
         for (number, chapter) in chapters.enumerated() {
             try await world.within(chapterLimit, "chapter \(number + 1)") { try await chapter(world, story) }
-            // A moment to read.
+            // Pause so that the user can read the chapter's output.
             try await Task.sleep(for: .milliseconds(400))
         }
     }

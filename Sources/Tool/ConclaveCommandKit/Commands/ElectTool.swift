@@ -3,7 +3,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// `conclave elect`: runs a command while this process is the master.
+/// `conclave elect`: runs a command while this process is the elected leader.
 package enum ElectTool: ToolCommand {
     static let repeats = OptionSpecification(
         "--repeat", help: "after losing leadership, compete again and run COMMAND again")
@@ -51,7 +51,7 @@ package enum ElectTool: ToolCommand {
         }
     }
 
-    /// One candidacy, from competing to resigning.
+    /// Waits to be elected, runs the user's command, and resigns.
     private static func term(
         _ client: ZooKeeperClient, _ path: String, _ limit: Duration?, _ grace: Duration, _ arguments: Arguments,
         _ context: ToolContext

@@ -3,7 +3,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// `conclave id`: numbers that nobody else gets.
+/// `conclave id`: generates unique ids.
 package enum IDTool: ToolCommand {
     static let block = OptionSpecification(
         "--block", value: "SIZE",

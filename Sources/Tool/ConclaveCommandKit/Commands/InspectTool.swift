@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave inspect`: what a path is; who holds, who waits, since when.
+/// `conclave inspect`: identifies the recipe at a path, and shows its holders and waiters.
 package enum InspectTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print one JSON object")
     static let limit = OptionSpecification(
@@ -32,7 +32,7 @@ package enum InspectTool: ToolCommand {
         let lines =
             arguments.has(json) ? [json(path, found, limit: limit).text] : lines(path, found, context.console.style)
         for line in lines { context.console.line(line) }
-        // Scripts compare the one line that a free lock has always had.
+        // Add this explanation only on a terminal, because scripts rely on the single line of output for a free lock.
         if context.console.isTerminal, !arguments.has(json), found.kind.name == "lock", found.queue.isEmpty {
             context.console.line(
                 "\(path) is empty: a lock that is free, a queue without items, or a group without members")
@@ -56,7 +56,7 @@ package enum InspectTool: ToolCommand {
                 })
     }
 
-    /// A sentence, and a row for each of them.
+    /// Returns a summary line, followed by a table with one row for each contender.
     package static func lines(_ path: String, _ queue: [Contender], now: Int64, style: Style) -> [String] {
         guard !queue.isEmpty else { return ["\(path): \(PathKind.free)"] }
         let holders = queue.filter(\.isHolder)

@@ -23,7 +23,7 @@ package enum LimitsTool: ToolCommand {
 package enum LimitsPage {
     private static let groups = Limits.all + HTTPLimits.all + RecipeLimits.all + ToolLimits.all
 
-    /// For a terminal.
+    /// The limits as a plain-text table for a terminal.
     static var table: [String] {
         Columns.table(
             groups.flatMap { group in

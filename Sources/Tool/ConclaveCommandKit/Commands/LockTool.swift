@@ -68,14 +68,14 @@ package enum LockTool: ToolCommand {
         ] + ConnectionOptions.all, arguments: 1...1,
         statuses: ConnectionOptions.statuses + statuses)
 
-    /// What all commands that run one promise, for the help.
+    /// The help paragraph on child processes, shared by all commands that run a user's command.
     static let jobs = """
         COMMAND counts as running until every program that it has started has ended. These programs get the signals that are \
         sent to this process, and they are ended if this process is killed. A program with a session of its own (setsid, a \
         daemon) does not count.
         """
 
-    /// What becomes of a job whose servers do not answer, for the help; see ``JobDeadlines``.
+    /// The help paragraph on how a job is stopped when no server responds. See ``JobDeadlines``.
     static let cutOff = """
         If no server answers, COMMAND has ended before anybody else can take over: it gets SIGKILL just before the session can \
         expire, and SIGTERM the grace time earlier. A grace time of more than a fifth of the session timeout is cut to that, so to \
@@ -118,8 +118,9 @@ package enum LockTool: ToolCommand {
         }
     }
 
-    /// Runs the command, gives up what is held and tells the exit status.
-    /// - Parameter before: what is done between the two.
+    /// Runs the user's command, releases `grant`, and returns the exit status.
+    ///
+    /// - Parameter before: Called after the command has ended and before the release.
     static func run(
         _ command: HeldCommand, while grant: LockGrant, isRevocable: Bool, _ context: ToolContext,
         before: (HeldCommand.Result) async throws -> Void = { _ in }
@@ -140,15 +141,15 @@ package enum LockTool: ToolCommand {
         }
     }
 
-    /// Keeps the lock after the command's end. Ends early if it is lost.
+    /// Keeps the lock until `end` after the command has finished. Returns early if the lock is lost.
     private static func keep(
         _ grant: LockGrant, at path: String, until end: ContinuousClock.Instant, _ arguments: Arguments,
         _ context: ToolContext
     ) async {
         let line = WaitingLine(context, path: path, isQuiet: arguments.has(quiet))
-        // A signal ends this process without giving the lock up: others might begin the same job.
+        // On a signal, exit without releasing the lock, because another host could otherwise start the same job again.
         await context.interrupts.handled(by: { context.interrupts.endNow(by: $0) }) {
-            // Throws only when cancelled.
+            // The error can be ignored, because the wait throws only on cancellation.
             _ = try? await line.during({
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { try await Task.sleep(until: end, clock: .continuous) }
@@ -166,13 +167,15 @@ package enum LockTool: ToolCommand {
         return .zero
     }
 
-    /// What is left of a time to wait, so that connecting counts. Not nothing, which would be a try.
+    /// Returns the remainder of a timeout, so that the time spent connecting counts. A positive timeout never drops to
+    /// zero, because zero means a non-blocking attempt.
     static func left(of limit: Duration?, since start: ContinuousClock.Instant) -> Duration? {
         guard let limit, limit > .zero else { return limit }
         return max(limit - (ContinuousClock.now - start), .milliseconds(1))
     }
 
-    /// Runs the body; if it does not get what it waits for, that is told as the options say.
+    /// Runs `body`. If it fails because another client holds the resource, applies `--quiet` and `--busy-status` to
+    /// that failure.
     static func reportingBusy(
         _ arguments: Arguments, _ body: () async throws -> Int32
     ) async throws -> Int32 {
@@ -227,7 +230,7 @@ package enum LockTool: ToolCommand {
         }
     }
 
-    /// Who is in the way, for the message.
+    /// Returns the failure for an acquisition that timed out, naming the current holder if possible.
     static func notAcquired(_ path: String, _ what: String, _ contenders: Contenders) async -> ToolFailure {
         let queue = await Patience.value(within: .seconds(1)) { try? await contenders.list(limit: 1) } ?? nil
         let name = queue?.first.map {

@@ -49,7 +49,7 @@ package enum LogTool: ToolCommand {
         return ExitCode.success
     }
 
-    /// What is told about the whole file, for people.
+    /// Returns the human-readable summary of the whole log file.
     package static func lines(_ report: StoredFile.LogReport, _ path: String, _ style: Style) -> [String] {
         var lines = report.warnings.map { style.yellow("warning: " + $0) }
         var text = "\(report.transactions) transactions"

@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave members`: who takes part in a group.
+/// `conclave members`: lists, watches or joins a group.
 package enum MembersTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print one JSON object a line")
     static let count = OptionSpecification(
@@ -64,7 +64,8 @@ package enum MembersTool: ToolCommand {
             }
         }
         var shown = 0
-        // After an outage the node of the last session may be there for a while.
+        // The timeout applies only to the first join. After an outage, this member's node from the previous session may
+        // still exist for a while.
         var patience = times.timeout
         return try await ConnectionOptions.withSessions(arguments, context) { client in
             let group = Group(client, at: path, naming: naming)

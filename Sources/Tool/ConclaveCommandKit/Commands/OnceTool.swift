@@ -56,7 +56,8 @@ package enum OnceTool: ToolCommand {
                 var stoppedBy: Int32?
                 let status = try await LockTool.run(command, while: grant, isRevocable: false, context) { result in
                     guard result == .ended(status: 0) else { return }
-                    // A command that was asked to end may have left out a part of the work.
+                    // Do not record success if the command received a signal, because it may have exited before
+                    // finishing its work.
                     stoppedBy = context.interrupts.handled.map(ExitCode.signal)
                     if stoppedBy == nil { try await record(once, grant, command) }
                 }

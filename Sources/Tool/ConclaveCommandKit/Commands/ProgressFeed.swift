@@ -5,9 +5,9 @@ import ConclaveSystem
 import Recipes
 import Synchronization
 
-/// The standard input as the reports of a worker: `./import | conclave progress report …`.
+/// Publishes the lines of standard input as a worker's progress reports: `./import | conclave progress report …`.
 ///
-/// It is read to its end whatever becomes of the servers: a pipe that nobody reads would stop or end the work itself.
+/// The input is read to its end even if the servers fail, because an unread pipe would block or kill the worker.
 final class ProgressFeed: Sendable {
     private struct State {
         var newest = ProgressLine()
@@ -21,7 +21,7 @@ final class ProgressFeed: Sendable {
     private let name: String
     private let total: Int64?
     private let state = Mutex(State())
-    /// With the reason if the input has not come to its end.
+    /// Fires when reading stops, with `nil` at the end of the input or with the error that interrupted it.
     private let isOver = OneShot<(any Error)?>()
 
     init(path: String, worker: String, total: Int64?) {
@@ -49,7 +49,7 @@ final class ProgressFeed: Sendable {
         }
     }
 
-    /// Reports with one session after the other.
+    /// Publishes reports until the input ends, opening a new session whenever the current one is lost.
     private func follow(_ arguments: Arguments, _ context: ToolContext) async throws {
         do {
             try await ConnectionOptions.withSessions(arguments, context, isPatient: true) { client in
@@ -68,7 +68,7 @@ final class ProgressFeed: Sendable {
         }
     }
 
-    /// Returns when the input has ended; throws when it has failed, or the session is over before.
+    /// Waits for the end of the input. Throws if reading fails or the session ends first.
     private func untilOver(_ client: ZooKeeperClient) async throws {
         let isFinished = OneShot<Bool>()
         let ends = Task {
@@ -111,7 +111,8 @@ final class ProgressFeed: Sendable {
     }
 }
 
-/// What a line says: `40 half way`: forty units are done. A line without a number is only shown.
+/// A parsed input line. `40 half way` means that 40 units are done, with the status text "half way". A line without a
+/// number sets only the text.
 package struct ProgressLine: Equatable, Sendable {
     package private(set) var done: Int64?
     package private(set) var text: String?
@@ -126,7 +127,7 @@ package struct ProgressLine: Equatable, Sendable {
         text = done == nil ? line : words.count > 1 ? String(words[1]) : ""
     }
 
-    /// Adds what a later line says.
+    /// Overwrites the fields that a later line sets, and keeps the others.
     package mutating func add(_ later: ProgressLine) {
         done = later.done ?? done
         text = later.text ?? text

@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave progress`: how far workers are.
+/// `conclave progress`: shows or reports the progress of workers.
 package enum ProgressTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print the workers and their totals as a JSON object")
     static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "end after this many reports"])
@@ -65,7 +65,7 @@ package enum ProgressTool: ToolCommand {
         for line in lines(summary, style: context.console.style) { context.console.line(line) }
     }
 
-    /// A sentence, and a row for each worker.
+    /// Returns a summary line, followed by one row for each worker.
     package static func lines(_ summary: ProgressSummary, style: Style) -> [String] {
         guard !summary.workers.isEmpty else { return ["no workers"] }
         var head = fraction(summary.done, summary.total)

@@ -2,11 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// `conclave queue take`: claims an item, prints it, and only then removes it. What was not printed stays in its place.
+/// `conclave queue take`: claims an item, prints it, and only then removes it. An item that cannot be printed keeps its
+/// place in the queue.
 struct QueueTaker: Sendable {
     private enum Got: Sendable {
         case claimed(QueueDelivery<[UInt8]>)
-        /// An item that cannot be claimed: it is too large for that, or this client may only delete it.
+        /// An item that was removed without a claim, because it is too large to claim or this client may only delete
+        /// it.
         case removed([UInt8])
     }
 
@@ -24,7 +26,7 @@ struct QueueTaker: Sendable {
         queue = form.queue(settings)
     }
 
-    /// - Parameter printed: what stands for an item in the output.
+    /// Takes one item and prints it. `printed` converts the item to the bytes that are written.
     func take(isLine: Bool, as printed: ([UInt8]) -> [UInt8]) async throws {
         let path = settings.path
         let line = WaitingLine(console: console, path: path, session: .none, isQuiet: wait == .zero)
@@ -37,14 +39,15 @@ struct QueueTaker: Sendable {
             case .removed(let item): try console.deliver(printed(item), isLine: isLine)
             }
         } catch {
-            // In tasks of their own, because this one has been cancelled or may be.
+            // Returning and removing the item run in new tasks, so that cancellation of this task cannot interrupt
+            // them.
             await Task { await giveBack(got) }.value
             throw error
         }
         if case .claimed(let delivery) = got { try await Task { try await remove(delivery) }.value }
     }
 
-    /// The first item; `nil` if there is none in time.
+    /// Gets the first item in the queue. Returns `nil` if none is available within the timeout.
     private func next() async throws -> Got? {
         do {
             do {
@@ -72,7 +75,7 @@ struct QueueTaker: Sendable {
 
     private func giveBack(_ got: Got) async {
         switch got {
-        // The claim ends with the session at the latest.
+        // A failure can be ignored, because the claim is released anyway when the session ends.
         case .claimed(let delivery): try? await delivery.putBack()
         case .removed(let item):
             do {

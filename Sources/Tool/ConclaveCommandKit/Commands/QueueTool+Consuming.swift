@@ -4,14 +4,14 @@ import ConclaveCore
 import RecipeLayouts
 import Recipes
 
-/// What the tool needs of a queue, whatever its form.
+/// A type-erased FIFO, priority or delay queue, with the operations that the tool needs.
 struct ToolQueue: Sendable {
     let take: @Sendable (Duration?) async throws -> [UInt8]
     let tryTake: @Sendable () async throws -> [UInt8]?
     let receive: @Sendable (Duration?) async throws -> QueueDelivery<[UInt8]>
     let tryReceive: @Sendable () async throws -> QueueDelivery<[UInt8]>?
     let count: @Sendable () async throws -> Int
-    /// Shows items from the head on; only some are in memory at any time.
+    /// Visits items in queue order, up to a limit, without loading all of them into memory.
     let forEach: @Sendable (Int, (QueueEntry) -> Void) async throws -> Void
 
     init(_ queue: DistributedQueue<[UInt8]>) {
@@ -42,7 +42,7 @@ struct ToolQueue: Sendable {
     }
 }
 
-/// The forms of queues, as options name them.
+/// The kinds of queue that `--form` selects.
 enum QueueForm: Equatable {
     struct Settings {
         let client: ZooKeeperClient
@@ -57,7 +57,7 @@ enum QueueForm: Equatable {
     case priority(Int32)
     case delay(Duration)
 
-    /// Reads the options; the one that puts an item somewhere also names the form.
+    /// Reads the kind of queue from the options. `--priority` and `--delay` each imply the matching kind.
     init(_ arguments: Arguments) throws(UsageError) {
         let priority = try arguments.integer(QueueTool.priority, in: Int(Int32.min)...Int(Int32.max))
         let delay = try arguments.duration(QueueTool.delay)
@@ -134,7 +134,7 @@ enum QueueForm: Equatable {
 
 /// What a consumer has done so far, over all of its sessions.
 struct ConsumerProgress {
-    /// How many items are still to be done; `nil` for any number.
+    /// The number of items still to process, or `nil` if there is no limit.
     var left: Int?
     /// How many commands have failed in a row.
     var failures = 0
@@ -163,27 +163,29 @@ extension QueueTool {
                 progress.failures = 0
             case .ended(let status):
                 context.console.errorLine("\(Tool.name) queue: \(words[0]) ended with \(status) for \(delivery.name)")
-                // A command that was asked to end has not failed.
+                // A command that was stopped by a signal has not failed, so put the item back without a retry delay.
                 guard context.interrupts.handled == nil else {
                     try await delivery.putBack()
                     break
                 }
                 progress.failures += 1
                 try await delivery.giveBack(after: pauses.pause(afterDelivery: delivery.count))
-                // What the items need may be away: others would fail too.
+                // Back off before the next item. A service that the command needs may be down, so further items would
+                // fail too.
                 try await Task.sleep(for: pauses.rest(afterFailures: progress.failures), clock: .continuous)
-            // What is lost is tried again, by whoever has it now. A delivery that is dropped frees its item.
+            // The claim was lost, so whichever consumer gets the item next retries it. Dropping the delivery releases
+            // the item.
             case .lost, .revoked: break
             }
             await delivery.waitUntilSettled()
-            // What was sent to the command was meant for us too.
+            // A signal that was forwarded to the command also asks this process to exit.
             if let signal = context.interrupts.handled { return ExitCode.signal(signal) }
             try Task.checkCancellation()
         }
         return ExitCode.success
     }
 
-    /// Runs the command; if it cannot be run the item goes back.
+    /// Runs the command for one item. If the command cannot be started, the item is returned to the queue.
     private static func run(
         _ command: HeldCommand, for delivery: QueueDelivery<[UInt8]>, _ context: ToolContext
     ) async throws -> HeldCommand.Result {

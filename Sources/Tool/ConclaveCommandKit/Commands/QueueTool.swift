@@ -100,7 +100,7 @@ package enum QueueTool: ToolCommand {
         }
         if action == "consume" {
             var progress = ConsumerProgress(left: count)
-            // Items that were with a lost session are handed out again, here or elsewhere.
+            // Items claimed by a lost session are redelivered, to this consumer or to another.
             return try await ConnectionOptions.withSessions(arguments, context) { client in
                 try await consume(
                     form.queue(settings(client)), client, arguments.command ?? [], &progress, path, grace, context)

@@ -54,7 +54,7 @@ package enum QuorumTool: ToolCommand {
 
         let temporary = arguments.has(dataDirectory) ? nil : try TemporaryDirectory(prefix: "conclave-quorum")
         defer { temporary?.remove() }
-        // One of the two is there.
+        // The empty fallback is never used, because a temporary directory exists whenever `--data-dir` is absent.
         let directory = FileDisk.absolute(arguments.text(dataDirectory) ?? temporary?.path ?? "")
         var reserved: [ReservedPort] = []
         var plan = try QuorumPlan(servers: voters, observers: others, basePort: base, directory: directory) {
@@ -96,7 +96,8 @@ package enum QuorumTool: ToolCommand {
         return FileDisk.absolute(folder)
     }
 
-    /// Finds out that a port is used before anything is started, and keeps others from taking it.
+    /// Reserves a port, which detects a conflict before any server starts and stops other programs from taking the
+    /// port.
     private static func reserve(_ number: Int, for use: String, _ option: OptionSpecification = basePort)
         throws(ToolFailure) -> ReservedPort
     {

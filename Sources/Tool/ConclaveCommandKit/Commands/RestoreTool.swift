@@ -4,7 +4,7 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveSystem
 
-/// `conclave restore`
+/// `conclave restore`: creates data directories from a backup, at a chosen point in time.
 package enum RestoreTool: ToolCommand {
     static let to = OptionSpecification(
         "--to", value: "TIME|ZXID",
@@ -49,7 +49,7 @@ package enum RestoreTool: ToolCommand {
         arguments: 2...2, offers: .directories)
 
     private static let serverLimit = 255
-    /// So many paths of one kind are named, except in a dry run.
+    /// The maximum number of paths listed in one row of the report. A dry run lists all.
     private static let pathLimit = 10
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
@@ -90,7 +90,8 @@ package enum RestoreTool: ToolCommand {
         return ExitCode.success
     }
 
-    /// A stock has to go back and an id must not, and their nodes look the same.
+    /// Requires the user to say which counters generate ids. An ordinary counter, such as a stock level, must be rolled
+    /// back and an id counter must not, but their nodes look the same.
     private static func checkCounters(_ report: RestoreReport, _ order: RestoreOrder, isDecided: Bool)
         throws(ToolFailure)
     {

@@ -3,7 +3,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// `conclave revoke`: asks those who hold something to give it up.
+/// `conclave revoke`: asks the holders of a lock or semaphore to release it.
 package enum RevokeTool: ToolCommand {
     package static let specification = CommandSpecification(
         "revoke", summary: "ask whoever holds a lock or a lease to give it up", usage: "PATH [OPTIONS]",

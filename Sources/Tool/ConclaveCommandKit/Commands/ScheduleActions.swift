@@ -5,7 +5,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// `conclave schedule ACTION`: looks at schedules and operates them, without taking part.
+/// `conclave schedule ACTION`: inspects and controls schedules without becoming a scheduler.
 enum ScheduleActions {
     private static let count = OptionSpecification(
         "--count", value: "NUMBER", for: ["next": "print this many (default: 5)"])
@@ -40,7 +40,7 @@ enum ScheduleActions {
         let path = arguments.positional.count > 1 ? try arguments.path(at: 1, allowsRoot: action == "list") : "/"
         let tolerance = try arguments.duration(overdueAfter) ?? .seconds(60)
         return try await ConnectionOptions.withClient(arguments, context) { client in
-            // A check right after an order must see it, whichever server it asks.
+            // Sync first, so that a status check sees a preceding `run`, `pause` or `resume` even on another server.
             try await client.sync(path)
             if action == "list" { return try await list(below: path, client, tolerance, arguments, console) }
             guard let status = try await Schedule.status(client, at: path) else {
@@ -63,7 +63,7 @@ enum ScheduleActions {
         let count = try arguments.integer(count, in: 1...100_000) ?? 5
         var start = SystemClock.wallTime().milliseconds
         if let text = arguments.text(after) {
-            // The reason would name the option of restore.
+            // Discard the parser's error, because its message names the `--to` option of `conclave restore`.
             guard case .time(let time)? = try? MomentText.parse(text, now: SystemClock.wallTime()) else {
                 throw UsageError("--after must be a time such as 2027-03-28T00:00:00Z or @1806192000, not \"\(text)\"")
             }

@@ -30,7 +30,7 @@ package enum ScheduleTool: ToolCommand {
         "--hand-over-after", value: "NUMBER",
         help: "give the duty to another host after this many failures in a row; 0 for never (default: 3)")
 
-    /// The options of a scheduler, which no action takes.
+    /// The options that apply only when running as a scheduler, and not to any of the actions.
     private static let serving = [
         missed, late, overrun, attempts, timeLimit, handOver, drain, LockTool.identity, LockTool.grace,
     ]

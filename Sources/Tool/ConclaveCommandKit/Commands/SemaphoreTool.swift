@@ -99,7 +99,7 @@ package enum SemaphoreTool: ToolCommand {
         }
     }
 
-    /// Fails if the tools above this one have so many leases that there never will be enough.
+    /// Throws if enclosing `conclave` processes hold so many leases that this nested request could never be granted.
     private static func refuseNested(
         _ semaphore: DistributedSemaphore, _ permits: Int, _ path: String, _ context: ToolContext
     ) async throws {

@@ -55,12 +55,13 @@ package enum ServerTool: ToolCommand {
     package static func prepare(_ words: [String], _ context: ToolContext) {
         let words = words.flatMap { $0.split(separator: "=", maxSplits: 1) }
         let given = zip(words, words.dropFirst()).filter { $0.0 == logFormat.name }.last.map { String($0.1) }
-        // A wrong format is refused when the command runs.
+        // Ignore an invalid format here, because `run` reports it.
         try? output(given, own(context)).captureErrors()
     }
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
-        // First of all, and also under nohup. Signals belong to the process, which may be that of a test.
+        // Handle SIGHUP before anything else, even under nohup. Skip this inside a test process, because signal
+        // handling is process-wide.
         let isOwnProcess = context.executable != nil && context.executable == ProcessEnvironment.executable
         let hangUps = isOwnProcess ? try Signals.stream(of: [.hangUp]) : nil
         FreedMemory.keepSome()
@@ -83,7 +84,8 @@ package enum ServerTool: ToolCommand {
         return ExitCode.success
     }
 
-    /// The servers of `conclave quorum` inherit variables that are not meant for them.
+    /// For a server started by `conclave quorum`, removes the inherited environment variables that are not meant for
+    /// it.
     private static func own(_ context: ToolContext) -> ToolContext {
         guard context.environment[ServerReport.variable] != nil else { return context }
         return context.with(
@@ -100,7 +102,8 @@ package enum ServerTool: ToolCommand {
         return ServerOutput(console: context.console, format: format)
     }
 
-    /// The configuration that the command line asks for, and where it can be read again. Warnings go to the error output.
+    /// Returns the configuration that the command line selects, and the source from which it can be reloaded. Prints
+    /// warnings to standard error.
     package static func load(
         _ arguments: Arguments, _ context: ToolContext
     ) throws -> (loaded: LoadedConfiguration, source: ConfigurationSource?) {
@@ -117,7 +120,7 @@ package enum ServerTool: ToolCommand {
         }
         var loaded = try source.load(warnings: &warnings)
         output.server = loaded.configuration.ensemble?.myID
-        // With --listen the address of the file does not matter.
+        // `--listen` overrides the file's address, so drop the warning that this address is only local.
         let moot = ServerConfiguration.onlyLocal(loaded.configuration.clientAddress)
         if arguments.has(listen) { warnings.removeAll { $0.hasSuffix(moot) } }
         loaded.configuration = try applying(arguments, to: loaded.configuration)
@@ -143,7 +146,7 @@ package enum ServerTool: ToolCommand {
         return configuration
     }
 
-    /// Takes an address apart: `HOST:PORT` and `[V6]:PORT` have a port, an address with several colons is one of IPv6.
+    /// Splits `HOST:PORT` or `[IPv6]:PORT`. An unbracketed text with several colons is an IPv6 address without a port.
     private static func split(_ text: String) -> (address: String, port: String?) {
         if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
             let rest = text[text.index(after: end)...]
@@ -153,7 +156,7 @@ package enum ServerTool: ToolCommand {
         return parts.count == 2 ? (String(parts[0]), String(parts[1])) : (text, nil)
     }
 
-    /// `nil` unless the command line names the data directory.
+    /// Returns the configuration for a command line that names the data directory directly, and `nil` for any other.
     private static func direct(_ arguments: Arguments) throws -> ServerConfiguration? {
         if let directory = arguments.text(dataDirectory) {
             guard arguments.positional.isEmpty else {

@@ -105,14 +105,14 @@ package enum ServicesTool: ToolCommand {
         return (String(host), Int(port))
     }
 
-    /// Stays registered until it is interrupted; a session that is lost is followed by the next.
+    /// Keeps the instance registered until the process is interrupted, registering again after each lost session.
     private static func register(
         _ instance: Instance, _ arguments: Arguments, _ context: ToolContext
     ) async throws -> Int32 {
         var patience = try arguments.duration(timeout)
         return try await ConnectionOptions.withSessions(arguments, context) { client in
             let timeout = patience
-            // What was promised once is kept after every outage, however long it takes.
+            // The timeout applies only to the first registration. After an outage, keep trying without a limit.
             patience = nil
             let services = Directory(client, at: arguments.text(base) ?? "/services")
             let ending = try await services.withRegistration(instance, timeout: timeout) { registration in

@@ -48,7 +48,7 @@ package enum ShellTool: ToolCommand {
     }
 
     private static func withShell(_ session: ShellSession, _ words: [String], stops: Bool) async throws -> Int32 {
-        // Help needs no server, and a command that does not exist never will.
+        // Do not connect for `help`, `version` or an unknown command, none of which needs a server.
         if let name = words.first, name == "help" || name == "version" || ShellCommand.find(name) == nil {
             return status(of: await session.execute(words))
         }

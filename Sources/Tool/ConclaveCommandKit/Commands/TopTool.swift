@@ -62,14 +62,16 @@ package enum TopTool: ToolCommand {
         let size = console.isTerminal ? TerminalMode.windowSize() ?? (console.width, 24) : (Int.max, Int.max)
         let lines = board.lines(width: size.0, style: console.style)
         guard isLive else { return console.line((isFirst ? "" : "\n") + lines.joined(separator: "\n")) }
-        // Drawn over the last picture without wrapping, in one write: the terminal is in order whenever the process ends.
+        // Draw over the previous frame with line wrapping off. A single write also turns wrapping back on, so the
+        // terminal is in its normal state whenever the process exits.
         let picture = lines.prefix(max(1, size.1 - 1)).map { "\u{1B}[2K\(console.shown($0))\n" }.joined()
         console.draw((isFirst ? "\u{1B}[2J" : "") + "\u{1B}[H\u{1B}[?7l" + picture + "\u{1B}[?7h\u{1B}[J")
     }
 
     private typealias Answers = (status: WordProbe.Answer, metrics: WordProbe.Answer)
 
-    /// Asks all servers at once, and each one word after the other: so the board knows what part of the counts is its own.
+    /// Polls all servers concurrently. Each server gets `srvr` and then `mntr` in sequence, so that the board knows how
+    /// many requests and connections the polling itself adds.
     private static func ask(_ hosts: [HostAddress], _ tls: TLSSource?, _ loop: EventLoop, _ patience: Int64) async
         -> [Answers]
     {

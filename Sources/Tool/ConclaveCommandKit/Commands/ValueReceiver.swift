@@ -11,7 +11,7 @@ struct ValueReceiver: Sendable {
     private let timeLimit: Duration?
     private let context: ToolContext
 
-    /// `nil` if values are to be printed.
+    /// Returns `nil` if neither a file nor a command is given, in which case values are printed instead.
     init?(_ arguments: Arguments, _ context: ToolContext) throws {
         let grace = try arguments.duration(ConfigTool.grace) ?? LockTool.defaultGrace
         file = arguments.text(ConfigTool.output)
@@ -27,8 +27,10 @@ struct ValueReceiver: Sendable {
         if let command { try ProgramPath.check(command.words, along: context.environment["PATH"]) }
     }
 
-    /// - Returns: `false` if the command has failed.
-    /// - Throws: if the file cannot be written; it is unchanged then.
+    /// Writes a value to the file and runs the command.
+    ///
+    /// - Returns: `false` if the command failed.
+    /// - Throws: If the file cannot be written, in which case the file is unchanged.
     func take(_ revision: ConfigurationRevision<[UInt8]>, on client: ZooKeeperClient) async throws -> Bool {
         if let file {
             do {

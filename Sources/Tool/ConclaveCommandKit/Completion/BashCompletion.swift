@@ -117,7 +117,8 @@ struct BashCompletion: PosixCompletion {
         "\(quote(command.name))) valued=(\(list(command.valuedOptions))) ;;"
     }
 
-    /// What is offered where no value is expected: options, the first argument, files.
+    /// Returns the `case` branch that completes a command's options, first argument or file names. It applies when the
+    /// cursor is not at an option's value.
     private func offers(_ command: CommandSpecification) -> String {
         let name = "_" + tool
         var text = "\(quote(command.name)))\n"

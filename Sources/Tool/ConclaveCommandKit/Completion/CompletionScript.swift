@@ -1,9 +1,9 @@
 import ConclaveArguments
 
-/// The scripts that tell shells what to offer when the user presses Tab, made from the tables of which the help is made.
+/// Generates Tab completion scripts from the same command specifications as the help.
 ///
-/// Every script finds out the same of the line before the cursor: the command, its action (the first argument), and whether
-/// the next word is the value of an option or belongs to the command behind `--`.
+/// Each script determines three things from the line before the cursor: the command, its action (the first argument),
+/// and whether the next word is an option's value or part of the command after `--`.
 package enum CompletionScript {
     /// The shells for which there is a script.
     package static let shells = ["bash", "zsh", "fish"]
@@ -20,7 +20,7 @@ package enum CompletionScript {
         }
     }
 
-    /// Pieces of a script, one after the other, each line so many blanks further to the right.
+    /// Joins script fragments with newlines, and indents each line by `blanks` spaces.
     static func moved(_ blanks: Int, _ pieces: [String]) -> String {
         let indentation = String(repeating: " ", count: blanks)
         return pieces.joined(separator: "\n").split(separator: "\n", omittingEmptySubsequences: false)
@@ -29,7 +29,7 @@ package enum CompletionScript {
 }
 
 extension CommandSpecification {
-    /// What the first argument can be, if that is known.
+    /// The possible values of the first argument, or an empty list if they are not known.
     var firstWords: [(name: String, help: String)] {
         if !actions.isEmpty { return actions.map { ($0.name, $0.help) } }
         if case .words(let words) = offers { return words.map { ($0, "") } }
@@ -41,19 +41,19 @@ extension CommandSpecification {
         options.filter { $0.value != nil }.flatMap { [$0.name, $0.short].compactMap(\.self) }
     }
 
-    /// The actions after which `--` begins a command. Empty if there are none, or if every call ends with a command.
+    /// The actions that take a command to run after `--`. The list is empty if only the command's main form takes one.
     var actionsThatRun: [String] { actions.filter(\.runsCommand).map(\.name) }
 }
 
-/// Text as one word of a shell.
+/// Quotes text so that a shell reads it as a single word.
 enum ShellQuoting {
-    /// For bash and zsh. Between single marks nothing means anything, except the mark itself.
+    /// Quotes for bash and zsh, where only the single quote itself is special inside single quotes.
     static func posix(_ text: String) -> String {
         isPlain(text)
             ? text : "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
     }
 
-    /// For fish, where a backslash between single marks protects a mark or a backslash.
+    /// Quotes for fish, where single quotes and backslashes must be escaped with a backslash inside single quotes.
     static func fish(_ text: String) -> String {
         guard !isPlain(text) else { return text }
         var quoted = "'"
@@ -64,7 +64,7 @@ enum ShellQuoting {
         return quoted + "'"
     }
 
-    /// Whether no shell sees anything but letters in it.
+    /// Returns whether `text` needs no quoting, because none of its characters is special in any shell.
     private static func isPlain(_ text: String) -> Bool {
         !text.isEmpty
             && text.utf8.allSatisfy { byte in

@@ -1,6 +1,6 @@
 import ConclaveArguments
 
-/// The script for fish: a `complete` for each command, action and option, with the condition under which it counts.
+/// The completion script for fish, which has one conditional `complete` rule for each command, action and option.
 struct FishCompletion {
     let tool: String
     let commands: [CommandSpecification]
@@ -81,7 +81,7 @@ struct FishCompletion {
         func condition(_ words: [String]) -> String {
             quote("__\(tool)_in " + ([command.name] + words).map(quote).joined(separator: " "))
         }
-        // No argument is called like this: an option would be.
+        // No action is named "-", so this condition holds only until the first argument has been typed.
         let isFirst = condition(["-"])
         var lines: [String] = []
         for (word, help) in command.firstWords {
@@ -120,6 +120,6 @@ struct FishCompletion {
 
     private func quote(_ text: String) -> String { ShellQuoting.fish(text) }
 
-    /// A word to offer. Fish reads the text behind `-a` once more, as part of a command line.
+    /// Quotes a completion twice, because fish evaluates the text after `-a` again as part of a command line.
     private func argument(_ word: String) -> String { quote(quote(word)) }
 }

@@ -4,12 +4,12 @@ import ConclaveArguments
 protocol PosixCompletion {
     var commands: [CommandSpecification] { get }
 
-    /// The shell's words that offer something; `nil` if there is nothing to offer.
+    /// Returns the shell code that produces the given completions, or `nil` if there are none.
     func offer(_ offer: Offer) -> String?
 }
 
 extension PosixCompletion {
-    /// Patterns for calls that end with a command to run.
+    /// The `case` branch that matches the commands and actions that take a command to run after `--`.
     var runners: [String] {
         let patterns = commands.flatMap { command -> [String] in
             if command.form == .runsCommand { return [quote(command.name) + "\\ *"] }
@@ -18,7 +18,7 @@ extension PosixCompletion {
         return patterns.isEmpty ? ["*) ;;"] : [patterns.joined(separator: " | ") + ") runs=1 ;;"]
     }
 
-    /// What is offered as the values of a command's options.
+    /// Returns the `case` branches that complete the values of a command's options.
     func values(_ command: CommandSpecification) -> [String] {
         command.options.compactMap { option in
             let names = [option.name, option.short].compactMap(\.self).map { quote("\(command.name) \($0)") }

@@ -3,7 +3,8 @@ import ConclaveSystem
 import Recipes
 import Synchronization
 
-/// Two services take an order together although its coordinator dies, and both drop one that one of them cannot take.
+/// Demonstrates two-phase commit. Two services commit an order although its coordinator dies, and both abort a second
+/// order that one of them refuses.
 enum AgreementChapter {
     private struct Shortage: Error, CustomStringConvertible {
         var description: String { "not enough left" }
@@ -13,7 +14,7 @@ enum AgreementChapter {
         let name: String
         let supply: Mutex<(free: Int, reserved: [String: Int])>
         let story: Story
-        /// Fired when it begins to prepare.
+        /// Fires when the service starts to prepare a change.
         let asked = OneShot<Void>()
         let mayVote = OneShot<Void>()
 

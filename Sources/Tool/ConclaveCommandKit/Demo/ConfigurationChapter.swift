@@ -3,7 +3,7 @@ import ConclaveCore
 import Recipes
 import Synchronization
 
-/// A value is published again and again; subscribers follow.
+/// Demonstrates shared configuration. A value is published repeatedly, and subscribers receive the updates.
 struct ConfigurationChapter: Sendable {
     private struct Limits: Codable, ConfigurationValue, Equatable {
         var requestsPerSecond: Int
@@ -71,7 +71,7 @@ struct ConfigurationChapter: Sendable {
         await world.closeClients()
     }
 
-    /// Waits until every subscriber has told that it has a value.
+    /// Waits until every subscriber has received the value `rate`.
     private static func wait(for rate: Int, _ arrivals: inout AsyncStream<Int>.Iterator) async throws {
         var count = 0
         while count < subscribers {

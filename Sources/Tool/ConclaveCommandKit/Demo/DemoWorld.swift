@@ -28,7 +28,7 @@ final class DemoWorld: Sendable {
     var address: String { quorum.connectString }
     var dataDirectory: String { directory.path }
 
-    /// Opens a session of its own, with all servers or with one of them.
+    /// Opens a new session, on `server` or by default on any server of the ensemble.
     func connect(to server: ServerID? = nil) async throws(ZooKeeperError) -> ZooKeeperClient {
         let servers = if let server { try quorum.connectString(of: server) } else { address }
         let client = try await ZooKeeperClient.connect(to: servers, options: .init(sessionTimeout: .seconds(3)))
@@ -36,7 +36,7 @@ final class DemoWorld: Sendable {
         return client
     }
 
-    /// Ends a client's session behind its back.
+    /// Expires a client's session on the servers, without the client's involvement.
     func killSession(of client: ZooKeeperClient) async throws(ZooKeeperError) {
         try await quorum.expire(client.sessionID)
     }
@@ -50,7 +50,7 @@ final class DemoWorld: Sendable {
         for client in clients { await client.close() }
     }
 
-    /// Whether all servers hold the same, once each has everything that was committed until now.
+    /// Syncs every server with the leader, and returns whether their trees have the same digest.
     func hasEqualTrees() async throws(ZooKeeperError) -> Bool {
         for id in quorum.servers { try await connect(to: id).sync("/") }
         var digests: Set<Int64> = []
@@ -66,7 +66,7 @@ final class DemoWorld: Sendable {
         directory.remove()
     }
 
-    /// Runs a body that must be done in time.
+    /// Runs `body`, and throws if it takes longer than `limit`.
     func within<R: Sendable>(
         _ limit: Duration, _ what: String, _ body: @escaping @Sendable () async throws -> R
     ) async throws -> R {

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// A master is elected and its session killed, twice; the next in line takes over.
+/// Demonstrates leader election. Twice the leader's session is killed, and the next candidate takes over.
 struct ElectionChapter: Sendable {
     private struct Elected: Sendable {
         let name: String
@@ -52,7 +52,7 @@ struct ElectionChapter: Sendable {
         await world.closeClients()
     }
 
-    /// Stands as a candidate, works while elected, and tells when the term is lost.
+    /// Runs one candidate, which writes bills while it is the leader and reports when it loses leadership.
     private static func stand(
         _ name: String, _ client: ZooKeeperClient, _ story: Story, _ elected: @escaping @Sendable (Elected) -> Void
     ) async throws {
@@ -70,12 +70,12 @@ struct ElectionChapter: Sendable {
                 }
             }
         } catch let error as ZooKeeperError where error.code == .holdLost || error.isSessionOver {
-            // Which of the two it is depends on what the body was doing at the moment.
+            // The error is either a lost hold or an ended session, depending on what the body was doing at that moment.
             story.tell(name, story.red("stops") + ": \(error.message)")
         }
     }
 
-    /// The bills, in the order in which the server numbered them, tell who led when.
+    /// Checks that leaders did not overlap: in sequence order, the bills' term numbers must never decrease.
     private static func check(_ client: ZooKeeperClient, _ story: Story) async throws {
         var terms: [UInt64] = []
         for name in try await client.children(of: workPath).names.sorted() {

@@ -9,7 +9,7 @@ struct FailoverChapter: Sendable {
     private struct Write: Sendable {
         let zxid: Zxid
         let time: ContinuousClock.Instant
-        /// How often the node had been written then.
+        /// The node's version after this write.
         let version: Int32
     }
 
@@ -79,7 +79,7 @@ struct FailoverChapter: Sendable {
         await world.closeClients()
     }
 
-    /// Kills the leader and measures until a write is acknowledged that its successor has taken.
+    /// Kills the leader, and measures the time until the new leader has acknowledged a write.
     private static func killLeader(
         _ world: DemoWorld, _ story: Story, _ arrivals: inout AsyncStream<Write>.Iterator
     ) async throws {
@@ -101,14 +101,15 @@ struct FailoverChapter: Sendable {
         throw CancellationError()
     }
 
-    /// Writes until it is told to stop.
+    /// Writes continuously until `log` is marked as finished.
     private static func write(with client: ZooKeeperClient, _ log: Log) async throws(ZooKeeperError) {
         while !log.isFinished {
             do throws(ZooKeeperError) {
                 let stat = try await client.setData(at: path, to: Array("\(log.acknowledged.count)".utf8))
                 log.note(Write(zxid: stat.mzxid, time: .now, version: stat.version))
             } catch {
-                // Whether it was done, the node's version will tell.
+                // Count a write with an unknown outcome. The node's final version shows whether such writes were
+                // applied.
                 guard error.isOutcomeUnknown else { throw error }
                 log.lostSight()
             }

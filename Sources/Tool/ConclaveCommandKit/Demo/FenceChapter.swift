@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// A holder is paused, loses its session and comes back: what it writes then must not count.
+/// Demonstrates fencing. A lock holder pauses, loses its session and resumes, and its late writes must be rejected.
 struct FenceChapter: Sendable {
     /// A resource outside of the ensemble that checks tokens.
     private actor Ledger {
@@ -52,7 +52,7 @@ struct FenceChapter: Sendable {
         await world.closeClients()
     }
 
-    /// - Returns: how many of the sleeper's two writes were refused.
+    /// Attempts two writes with the stale grant, and returns how many were rejected.
     private static func wakeUp(_ grant: LockGrant, _ ledger: Ledger, _ story: Story) async throws -> Int {
         var refusals = 0
         story.tell("emil", "wakes up and writes as if nothing had happened")

@@ -1,7 +1,7 @@
 import ConclaveClient
 import Recipes
 
-/// Four clients draw numbers at once.
+/// Demonstrates unique ids, which four clients generate concurrently.
 struct IdentifierChapter: Sendable {
     private static let clients = 4
 

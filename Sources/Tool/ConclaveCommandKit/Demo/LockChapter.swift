@@ -3,7 +3,7 @@ import ConclaveCore
 import Recipes
 import Synchronization
 
-/// Several clients count in a node that only the holder of a lock may change.
+/// Demonstrates a lock, under which several clients increment a counter node.
 struct LockChapter: Sendable {
     private struct Observed {
         var inside = 0
@@ -12,7 +12,7 @@ struct LockChapter: Sendable {
         var grants: [String: Int] = [:]
     }
 
-    /// Looks on from outside of the lock.
+    /// Records entries into the critical section independently of the lock, so that mutual exclusion can be checked.
     private final class Observer: Sendable {
         private let state = Mutex(Observed())
 
@@ -27,7 +27,7 @@ struct LockChapter: Sendable {
             }
         }
 
-        /// - Returns: the number of the turn.
+        /// Records an exit from the critical section, and returns the number of grants so far.
         func left() -> Int {
             state.withLock { state in
                 state.inside -= 1
@@ -41,7 +41,7 @@ struct LockChapter: Sendable {
     private static let workers = ["anna", "boris", "chiara", "daan"]
     private static let rounds = 25
     static var increments: Int { workers.count * rounds }
-    /// How many grants are told one by one.
+    /// The number of grants that are printed individually.
     private static let toldGrants = 6
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {

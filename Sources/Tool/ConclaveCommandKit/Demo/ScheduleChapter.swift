@@ -1,7 +1,7 @@
 import ConclaveClient
 import Recipes
 
-/// Three hosts keep one schedule, and the one on duty dies.
+/// Demonstrates a schedule. Three hosts share one periodic job, and the active host dies.
 enum ScheduleChapter {
     private static let intervalMilliseconds: Int64 = 150
 

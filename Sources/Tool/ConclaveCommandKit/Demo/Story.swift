@@ -1,10 +1,10 @@
 import ConclaveArguments
 import Synchronization
 
-/// What the demonstration tells, line by line, and what it claims.
+/// Prints the demo's narration and records the results of its checks.
 final class Story: Sendable {
     private struct State {
-        /// Who has spoken, in the order of their first line: everybody keeps a colour.
+        /// The actors in order of first appearance. An actor's position determines its colour.
         var actors: [String] = []
         var passed = 0
         var failed: [String] = []
@@ -26,13 +26,13 @@ final class Story: Sendable {
     var passes: Int { state.withLock(\.passed) }
     var elapsed: Duration { ContinuousClock.now - start }
 
-    /// Begins a chapter.
+    /// Prints a chapter's heading.
     func chapter(_ number: Int, _ title: String, _ explanation: String) {
         console.line()
         console.line(console.style.bold("\(number)  \(title)") + console.style.dim("   \(explanation)"))
     }
 
-    /// One line of the story: when, who, what.
+    /// Prints one event with the elapsed time and the actor's name.
     func tell(_ actor: String, _ text: String) {
         let seconds = Double(elapsed.components.seconds) + Double(elapsed.components.attoseconds) / 1e18
         let time = DurationText.fixed(seconds, places: 3)
@@ -41,7 +41,7 @@ final class Story: Sendable {
         console.line("  " + console.style.dim(padding + time) + "  " + paint(actor)(name) + "  " + text)
     }
 
-    /// What has been claimed is checked.
+    /// Records and prints whether a check has passed.
     func check(_ claim: String, _ holds: Bool) {
         state.withLock { state in
             if holds { state.passed += 1 } else { state.failed.append(claim) }
@@ -54,7 +54,7 @@ final class Story: Sendable {
     func dim(_ text: String) -> String { console.style.dim(text) }
     func red(_ text: String) -> String { console.style.red(text) }
 
-    /// A line outside of the story.
+    /// Prints a plain line, without a time or an actor.
     func line(_ text: String = "") { console.line(text) }
 
     private static let actorColumns = 8

@@ -6,13 +6,13 @@ import Recipes
 /// Everything that `conclave inspect` finds out about a path.
 struct Inspection: Sendable {
     private(set) var kind = PathKind.missing
-    /// Who holds and who waits at the path itself, or for the work of `conclave once`.
+    /// The holders and waiters at the path, or the runners of a `conclave once` at that path.
     private(set) var queue: [Contender] = []
     private(set) var schedule: Schedule.Status?
-    /// What is wrong with the nodes of a schedule.
+    /// The error that occurred while reading a schedule's nodes.
     private(set) var damage: ZooKeeperError?
     private(set) var isDone = false
-    /// For each participant of an agreement: who serves, then who stands by.
+    /// The processes of each participant of an agreement: first the active process, then its standbys.
     private(set) var participants: [(name: String, processes: [Contender])] = []
 
     init(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
@@ -20,7 +20,7 @@ struct Inspection: Sendable {
         kind = PathKind(facts)
         if try await readKazoo(facts, client, limit: limit) { return }
         queue = try await Contenders(client, at: path).list(limit: limit)
-        // The random name of a member may end in ten digits.
+        // A member's random name may happen to end in ten digits, which makes it look like a lock contender.
         if ["group", "service", "barrier", "double-barrier"].contains(kind.name),
             queue.allSatisfy({ RecipeMarks.endsInRandomID(NodePath($0.path).name) })
         {
@@ -39,7 +39,7 @@ struct Inspection: Sendable {
         if facts.children.contains(ScheduleChild.state.rawValue) { try await readSchedule(facts, client) }
         if kind.name == "agreement" { try await readParticipants(path, client, limit: limit) }
         guard queue.isEmpty, schedule == nil else { return }
-        // A node of that name may be somebody else's.
+        // Ignore errors, because children named `runners` or `done` may belong to an unrelated application.
         let once = Once(client, at: path)
         queue = (try? await once.runners.list(limit: limit)) ?? []
         isDone = (try? await once.isDone()) ?? false
@@ -49,7 +49,7 @@ struct Inspection: Sendable {
         do {
             let node = try await client.data(at: path)
             let names = try await client.children(of: path).names.filter { $0 != RecipeMarks.pinName }
-            // They may have gone, or be closed to this client.
+            // Ignore errors, because these nodes may not exist or may not be readable by this client.
             let sample = names.isEmpty ? nil : try? await client.data(at: NodePath.text(of: names[0], below: path))
             let queueState = path == "/" ? nil : try? await client.children(of: QueueNodes(items: path).state).names
             return PathKind.Facts(
@@ -63,7 +63,7 @@ struct Inspection: Sendable {
         }
     }
 
-    /// - Returns: whether the path has one of the layouts that only kazoo uses.
+    /// Reads kazoo's `LockingQueue` or `Semaphore`. Returns whether the path holds one of them.
     private mutating func readKazoo(_ facts: PathKind.Facts, _ client: ZooKeeperClient, limit: Int) async throws -> Bool
     {
         if facts.children.count == 2, LockingQueueChild.covers(facts.children) {
@@ -86,7 +86,7 @@ struct Inspection: Sendable {
             if schedule != nil { kind = PathKind(name: "schedule", text: "a schedule") }
         } catch {
             guard error.code == .dataInconsistency || error.code == .noAuth else { throw error }
-            // Otherwise it is some other node of the same name.
+            // Report the error only if the path is known to be a schedule. Otherwise `state` is an unrelated node.
             let isKnown =
                 kind.name == "schedule" || facts.sample.map { $0.bytes.contains(Array("\"timetable\"".utf8)) } == true
             guard isKnown else { return }

@@ -3,27 +3,27 @@ import ConclaveCore
 import RecipeLayouts
 import Recipes
 
-/// What a path is at which nobody holds anything, judged by the layouts of the recipes.
+/// The name and description that `conclave inspect` prints for a path that has no holders or waiters.
 package struct PathKind: Equatable, Sendable {
-    /// What was read there.
+    /// The data read from the path and the nodes around it.
     package struct Facts: Sendable {
         let path: String
         let node: NodeData
-        /// Without the pin.
+        /// The names of the children, excluding the `_pin` child that keeps a container alive.
         let children: [String]
-        /// The first of them.
+        /// The data of the first child, if it could be read.
         let sample: NodeData?
-        /// Whether the bookkeeping of a queue lies beside it.
+        /// Whether the path has a sibling that holds a queue's bookkeeping nodes.
         let hasQueueState: Bool
     }
 
-    /// For scripts.
+    /// The `kind` field of the JSON output, on which scripts rely.
     package let name: String
-    /// What follows the path in a sentence.
+    /// The description that is printed after the path.
     package let text: String
 
     static let free = "nobody holds, nobody waits"
-    /// A lock that is free leaves no node.
+    /// A path that does not exist. It is described like a free lock, because a free lock leaves no node.
     static let missing = PathKind(name: "missing", text: free)
 
     private init(_ name: String, _ text: String, see command: String? = nil) {
@@ -109,13 +109,13 @@ package struct PathKind: Equatable, Sendable {
         let number = facts.children.count
         if number > 0 { return .init("node", "a node with \(number) \(number == 1 ? "child" : "children"); \(free)") }
         let stat = facts.node.stat
-        // Contenders have come and gone.
+        // An empty node that has had children is probably a lock whose contenders have all left.
         if facts.node.bytes.isEmpty, stat.version == 0, stat.cversion > 0 { return .init("lock", free) }
         if stat.cversion > 0 {
             return CountBarrierValue(facts.node.bytes) == nil
                 ? value(facts, "a value") : value(facts, "a barrier at which nobody waits, or a value")
         }
-        // A gate is closed while its node exists, whatever that contains.
+        // A gate is closed while its node exists, regardless of the data, so any unmodified node could be a gate.
         return value(facts, stat.version == 0 ? "a closed gate, or a value" : "a value")
     }
 

@@ -1,6 +1,7 @@
-/// Words beside each other, as `ls` lists files.
+/// Arranges text in columns for a terminal.
 package enum Columns {
-    /// Fills rows of so many columns, downward first.
+    /// Arranges words in as many columns as fit into `width` characters, filling each column from top to bottom like
+    /// `ls`.
     package static func layout(_ words: [String], width: Int) -> [String] {
         guard let longest = words.map({ TextWidth.columns($0) }).max() else { return [] }
         let cell = longest + 2
@@ -15,7 +16,8 @@ package enum Columns {
         }
     }
 
-    /// A table: every column as wide as its widest cell; numbers are the caller's to align.
+    /// Formats a left-aligned table in which each column is as wide as its widest cell. To right-align numbers, pad
+    /// them first.
     package static func table(_ rows: [[String]], gap: Int = 2) -> [String] {
         var widths: [Int] = []
         for row in rows {

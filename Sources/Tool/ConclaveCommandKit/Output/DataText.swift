@@ -2,8 +2,8 @@ import ConclaveCore
 
 /// The data of nodes as text.
 package enum DataText {
-    /// As UTF-8; bytes that are not become U+FFFD. On a terminal control characters are shown as `^X`, so that data cannot
-    /// play tricks on it.
+    /// Decodes data as UTF-8, replacing invalid bytes with U+FFFD. For a terminal, control characters are shown as
+    /// `^X`, so that data cannot inject escape sequences.
     package static func text(_ data: [UInt8], forTerminal: Bool) -> String {
         let text = String(decoding: data, as: UTF8.self)
         return forTerminal ? text.visible(keepsLines: true) : text

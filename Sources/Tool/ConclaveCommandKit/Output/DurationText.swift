@@ -1,7 +1,7 @@
-/// Times as people read them.
+/// Formats durations for people.
 package enum DurationText {
-    /// With three significant digits: `870 µs`, `12.3 ms`, `4.21 s`; from a minute on `3 min 20 s`, `2 h 5 min`, `4 d 3
-    /// h`.
+    /// Formats a duration with three significant digits, as in `870 µs`, `12.3 ms` or `4.21 s`. Durations of a minute
+    /// or more use two units, as in `3 min 20 s`, `2 h 5 min` or `4 d 3 h`.
     package static func format(_ duration: Duration) -> String {
         let seconds = Double(duration.components.seconds) + Double(duration.components.attoseconds) / 1e18
         if seconds < 0.000_999_5 { return "\(Int((seconds * 1e6).rounded())) µs" }
@@ -22,7 +22,7 @@ package enum DurationText {
         return fixed(value, places: places)
     }
 
-    /// A number with so many places after the point.
+    /// Formats a number with `places` decimal places.
     package static func fixed(_ value: Double, places: Int) -> String {
         var scale = 1
         for _ in 0..<places { scale *= 10 }

@@ -1,9 +1,9 @@
 import Recipes
 
-/// What monitoring wants to know of a schedule.
+/// The health checks of a schedule, for monitoring.
 struct ScheduleHealth {
     private let status: Schedule.Status
-    /// The gravest first.
+    /// The checks, most severe first. The first failing check determines the exit status.
     private let checks: [(key: String, text: String, exitStatus: Int32, fails: Bool)]
 
     init(_ status: Schedule.Status, tolerance: Duration) {

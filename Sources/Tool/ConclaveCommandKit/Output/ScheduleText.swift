@@ -1,7 +1,7 @@
 import ConclaveCore
 import Recipes
 
-/// Where a schedule stands, for people and for scripts.
+/// Formats a schedule's status as text and as JSON.
 enum ScheduleText {
     static func lines(_ path: String, _ status: Schedule.Status, now: Int64, style: Style) -> [String] {
         var lines = [style.bold("\(path): \(status.timetable.visible())")]
@@ -21,7 +21,7 @@ enum ScheduleText {
         return lines + Columns.table([head] + status.runs.map { row($0, style) })
     }
 
-    /// What comes next, as the end of a sentence that begins with the path.
+    /// Describes the next run in a phrase that follows the schedule's path, such as "is due next at …".
     static func outlook(_ status: Schedule.Status) -> String {
         if let since = status.pausedMilliseconds { return "is paused since \(DateText.java(since))" }
         guard let next = status.nextMilliseconds else { return "is never due again" }

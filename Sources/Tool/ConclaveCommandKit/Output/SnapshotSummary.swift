@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Takes the parts of a snapshot as they are read and tells about them.
+/// Collects statistics while a snapshot is read, and prints them.
 struct SnapshotSummary: RecoveryTarget {
-    /// What is counted for a folder directly below the root.
+    /// The totals for one top-level subtree.
     private struct Share {
         var nodes = 0
         var bytes: Int64 = 0
@@ -28,7 +28,7 @@ struct SnapshotSummary: RecoveryTarget {
     private var largest: (path: String, bytes: Int)?
     private var newest = Zxid.zero
 
-    /// How many folders are shown.
+    /// The maximum number of top-level subtrees that are listed.
     private static let shareLimit = 10
 
     init(console: Console, isVerbose: Bool, isJSON: Bool) {
@@ -57,7 +57,8 @@ struct SnapshotSummary: RecoveryTarget {
         newest = max(newest, max(stat.mzxid, stat.pzxid))
         if size > largest?.bytes ?? 0 { largest = (text, size) }
         if let folder = text.split(separator: "/").first { shares[String(folder), default: Share()].add(size) }
-        // A snapshot does not say whether extended types were on; nobody else makes owners with this prefix.
+        // A snapshot does not record whether extended types were enabled. Assume that they were, because only extended
+        // types use owner values with their prefix.
         let owner = NodeOwner(stored: stat.owner, extendedTypes: true)
         switch owner {
         case .persistent: break
@@ -83,7 +84,7 @@ struct SnapshotSummary: RecoveryTarget {
 
     func replay(_ transaction: Transaction) {}
 
-    // MARK: Telling
+    // MARK: Printing
 
     private func show(_ path: String, _ data: [UInt8]?, _ aclKey: Int64, _ stat: StoredStat, _ owner: NodeOwner) {
         if isJSON {

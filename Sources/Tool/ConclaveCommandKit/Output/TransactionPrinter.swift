@@ -15,7 +15,8 @@ package struct TransactionPrinter: Sendable {
         self.date = date
     }
 
-    /// One line, and more for the parts of a multi and, if asked for, for data.
+    /// Formats a transaction as one line, followed by indented lines for the operations of a multi and, in verbose
+    /// mode, for data.
     package func lines(_ transaction: Transaction) -> [String] {
         let header = transaction.header
         let session = header.session.description
@@ -27,7 +28,7 @@ package struct TransactionPrinter: Sendable {
         return [line] + parts.dropFirst().map { "    " + $0 }
     }
 
-    /// The first line says what was done; the others are parts and details.
+    /// Describes a change. The first line names the operation, and further lines give its sub-operations and details.
     private func describe(_ change: Change) -> [String] {
         switch change {
         case .create(let create):

@@ -4,7 +4,8 @@ import Recipes
 /// Takes part in agreements by running the user's command for each step.
 struct CommandParticipant: AgreementParticipant {
     let command: StepCommand
-    /// Whether only one command runs at a time. A guard knows nothing of other jobs, so only then may it close the session.
+    /// Whether only one command runs at a time. Only then may a job's guard process close the session after the tool
+    /// dies, because a guard does not know about other jobs.
     let isAlone: Bool
     let client: EnsembleClient
     let service: ServiceClient

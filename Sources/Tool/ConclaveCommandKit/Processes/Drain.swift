@@ -1,6 +1,7 @@
 import ConclaveSystem
 
-/// A graceful stop: after the first signal nothing begins, and what has begun gets some time to end. A second signal ends that time.
+/// A graceful shutdown. After the first signal no new work starts, and running work has `limit` to finish. A second
+/// signal ends that period immediately.
 struct Drain: Sendable {
     let limit: Duration
 
@@ -9,7 +10,7 @@ struct Drain: Sendable {
 
     init(limit: Duration) { self.limit = limit }
 
-    /// Takes a signal.
+    /// Records a signal. A repetition that arrives almost immediately counts as the same request.
     func take() {
         let now = ContinuousClock.now
         if !first.fire(now), let before = first.value, now - before >= SignalRelay.oneRequest { second.fire(()) }
@@ -18,7 +19,7 @@ struct Drain: Sendable {
     /// Waits for the first signal.
     @Sendable func begun() async throws(CancellationError) { _ = try await first.wait() }
 
-    /// Waits until the time after the first signal is over.
+    /// Waits until `limit` has passed since the first signal, or until a second signal arrives.
     func over() async throws {
         let end = try await first.wait() + limit
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -29,7 +30,7 @@ struct Drain: Sendable {
         }
     }
 
-    /// Runs a body that ends by itself after ``begun()``, and cancels it when its time is over.
+    /// Runs `body`, which should finish on its own once ``begun()`` returns. Cancels it when the drain period is over.
     func run(_ interrupts: Interrupts, _ body: @escaping @Sendable () async throws -> Void) async throws {
         try await interrupts.handled(by: { _ in take() }) {
             try await withThrowingTaskGroup(of: Void.self) { group in

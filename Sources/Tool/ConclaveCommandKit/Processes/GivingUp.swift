@@ -1,14 +1,14 @@
 import ConclaveSystem
 
-/// Gives up what a command needed, without waiting long for a server that does not answer: the command has ended, and
-/// its status is wanted.
+/// Releases a lock, lease or leadership after the user's command has ended. It waits only briefly for an unresponsive
+/// server, because the caller is waiting for the exit status.
 struct GivingUp: Sendable {
     private static let limit = Duration.seconds(2)
 
     let path: String
     let console: Console
 
-    /// - Parameter body: is not cancelled; if it takes too long it goes on while this process ends.
+    /// - Parameter body: Performs the release. On timeout it is not cancelled, and continues while this process exits.
     func run(_ body: @escaping @Sendable () async -> Void) async {
         guard await Patience.value(within: Self.limit, body) == nil else { return }
         console.errorLine(
@@ -17,14 +17,15 @@ struct GivingUp: Sendable {
     }
 }
 
-/// Waits for something no longer than a while.
+/// Waits for an operation with a timeout.
 enum Patience {
-    /// - Parameter body: goes on by itself if it takes longer; then the result is `nil`. Not affected by cancellation.
+    /// Returns the result of `body`, or `nil` if it takes longer than `limit`, in which case it continues in the
+    /// background. Cancellation does not end the wait.
     static func value<R: Sendable>(within limit: Duration, _ body: @escaping @Sendable () async -> R) async -> R? {
         let result = OneShot<R?>()
         Task.detached { result.fire(await body()) }
         let timer = Task.detached {
-            // Throws only when cancelled, because the result is there.
+            // The sleep throws only when this timer is cancelled, which means that the result has arrived.
             guard (try? await Task.sleep(for: limit)) != nil else { return }
             result.fire(nil)
         }

@@ -1,20 +1,21 @@
 import ConclaveSystem
 
-/// The step between this tool and the command it runs: asks the kernel to end the command when the tool dies, then becomes
-/// the command.
+/// An exec wrapper between this tool and a command that it runs. It asks the kernel to terminate the process when the
+/// tool dies, and then executes the command.
 ///
-/// Without it a tool that is killed (`kill -9`, out of memory) would leave a command running whose lock somebody else gets.
-/// Linux only (see ``ParentProcess/endWithIt(by:)``); elsewhere the command is run without it. The signal reaches the command
-/// itself, not the processes that it starts.
+/// Without the wrapper, killing the tool (`kill -9`, out of memory) would leave the command running while another
+/// client takes its lock. This works only on Linux (see ``ParentProcess/endWithIt(by:)``); elsewhere the command runs
+/// unprotected. The signal reaches the command itself, but not its child processes.
 package enum GuardedExec {
     package static let name = "--exec-guarded"
 
-    /// Whether a command line asks for it, and then does it: the words are the parent's id, the path and the arguments.
-    /// - Returns: the exit status if the command cannot be run; `nil` if the command line asks for something else.
+    /// Runs the wrapper if `words` consists of ``name``, the parent's process id, the program's path and its arguments.
+    ///
+    /// - Returns: The exit status if the command cannot be run, or `nil` if `words` is a different command line.
     package static func run(_ words: [String]) -> Int32? {
         guard words.count >= 4, words[0] == name, let parent = Int32(words[1]) else { return nil }
         ParentProcess.endWithIt(by: .terminate)
-        // It may have died before the kernel knew.
+        // The parent may have died before the request above took effect.
         guard ParentProcess.id == parent else { return ExitCode.signal(Signal.terminate.rawValue) }
         let reason = ParentProcess.become(words[2], words[3...])
         try? FileDescriptor.standardError.writeAll(Array("conclave: cannot run \(words[2]): \(reason)\n".utf8))

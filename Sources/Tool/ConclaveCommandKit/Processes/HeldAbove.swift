@@ -1,17 +1,17 @@
 import ConclaveCore
 import Recipes
 
-/// What is held by the tools under which this one runs: `conclave lock /a -- sh -c 'conclave lock /a -- …'` would wait
-/// for itself.
+/// The locks and leases held by enclosing `conclave` processes. They are used to detect self-deadlock, as in `conclave
+/// lock /a -- sh -c 'conclave lock /a -- …'`.
 ///
-/// Commands find it in `CONCLAVE_HELD`: a line for each hold, its session and its path. Sessions are compared, because
-/// the same place has several names: of servers, and with and without a chroot.
+/// The variable `CONCLAVE_HELD` has one line for each hold, with its session id and path. Holds are matched by session,
+/// because the same node can be reached through different server names and chroots.
 struct HeldAbove: Sendable {
     static let variable = "CONCLAVE_HELD"
 
     private let sessions: Set<String>
 
-    /// `nil` where nothing is held above.
+    /// Returns `nil` if no enclosing process holds anything.
     init?(_ environment: [String: String]) {
         let lines = (environment[Self.variable] ?? "").split(separator: "\n")
         guard !lines.isEmpty else { return nil }
@@ -23,15 +23,15 @@ struct HeldAbove: Sendable {
         environment[variable] = above + "\(session) \(path)"
     }
 
-    /// Whether a contender is the hold of a tool above this one.
+    /// Returns whether a contender belongs to an enclosing `conclave` process.
     func contains(_ contender: Contender) -> Bool { sessions.contains(contender.session.description) }
 
-    /// Fails if the hold that is wanted can only be had when a command above this one has ended.
+    /// Throws if the requested hold cannot be granted until an enclosing command has ended.
     ///
     /// - Parameters:
-    ///   - what: `lock`, `leadership`.
-    ///   - isShared: whether it is wanted together with others who share.
-    ///   - contenders: who holds and who waits; not asked for where nothing is held above.
+    ///   - what: The noun for the error message, such as `lock` or `leadership`.
+    ///   - isShared: Whether a shared (read) lock is requested.
+    ///   - contenders: Lists the holders and waiters. It is called only if an enclosing process holds something.
     static func check(
         _ path: String, _ what: String, isShared: Bool = false, _ context: ToolContext,
         contenders: () async throws -> [Contender]
@@ -39,7 +39,8 @@ struct HeldAbove: Sendable {
         guard let above = HeldAbove(context.environment) else { return }
         let queue = try await contenders()
         guard let holder = queue.first(where: { $0.isHolder && above.contains($0) }) else { return }
-        // Readers pass each other, but not a writer who waits for one of them.
+        // A nested reader can share the lock with the enclosing reader, unless a writer is already waiting between
+        // them.
         if isShared, holder.isShared, queue.allSatisfy(\.isShared) { return }
         throw failure(path, what)
     }

@@ -2,30 +2,32 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// Runs the user's command while something is held, and stops it when the hold is lost or its window is about to close.
+/// Runs the user's command under a lock, lease or leadership (the hold). Stops the command if the hold is lost or the
+/// session is about to expire.
 ///
-/// The hold is needed until ``run(_:lost:revoked:)`` returns: the job is over then, down to its last program.
+/// The caller must keep the hold until ``run(_:lost:revoked:)`` returns, which happens only after the job's last
+/// process has exited.
 package struct HeldCommand: Sendable {
-    /// What became of the command.
+    /// The way in which the command ended.
     package enum Result: Equatable, Sendable {
         case ended(status: Int32)
-        /// The hold was lost first; the job has been stopped.
+        /// The hold was lost before the job finished, and the job has been stopped.
         case lost(HoldLoss)
-        /// Somebody asked for what is held; the job has been stopped.
+        /// Another client requested revocation of the hold, and the job has been stopped.
         case revoked
     }
 
     let words: [String]
-    /// What is held: the path that the user named.
+    /// The path of the held recipe, as the user gave it.
     let path: String
     let token: FencingToken
-    /// The session that holds, and how long the job may take to end by itself.
+    /// The session that owns the hold, and the job's grace period.
     let hold: JobHold
-    /// Whether a nested command could wait for what is held, and so must learn of it.
+    /// Whether a nested `conclave` command could wait for the same hold. If so, the hold is added to `CONCLAVE_HELD`.
     let isContended: Bool
-    /// What the command reads as its standard input; `nil` for that of this process.
+    /// The command's standard input, or `nil` to inherit this process's standard input.
     let input: [UInt8]?
-    /// Until when the hold is to outlast the job, also if this process dies.
+    /// The time until which the hold must be kept, even if the job ends or this process dies earlier.
     var keptUntil = Instant.start
 
     package init(
@@ -41,8 +43,8 @@ package struct HeldCommand: Sendable {
     }
 
     /// - Parameters:
-    ///   - lost: waits for the end of the hold.
-    ///   - revoked: waits until somebody asks for what is held; `false` if it ends first.
+    ///   - lost: Waits until the hold ends.
+    ///   - revoked: Waits until another client requests revocation. Returns `false` if the hold ends first.
     package func run(
         _ context: ToolContext, lost: @escaping @Sendable () async throws(CancellationError) -> HoldLoss?,
         revoked: (@Sendable () async throws(CancellationError) -> Bool)? = nil
@@ -59,7 +61,7 @@ package struct HeldCommand: Sendable {
         }
     }
 
-    /// Why the job has to end; `nil` if nothing makes it.
+    /// A reason to stop the job before it has finished.
     private enum Reason: Equatable, Sendable {
         case lost(HoldLoss)
         case overdue
@@ -88,7 +90,7 @@ package struct HeldCommand: Sendable {
                 return nil
             }
             group.addTask { await job.becomesOverdue() ? .overdue : nil }
-            // Who is cancelled learns of nothing, and goes on to wait for the job.
+            // On cancellation these child tasks return `nil`, so the loop below keeps waiting for the job.
             group.addTask { (try? await lost()).map { .lost($0) } }
             if let revoked {
                 group.addTask { (try? await revoked()) == true ? .revoked : nil }
@@ -98,7 +100,8 @@ package struct HeldCommand: Sendable {
                     if job.isOver { group.cancelAll() }
                     continue
                 }
-                // A job that its guard has stopped has not done its work, whatever status it ends with.
+                // Ignore a loss that comes after the job has finished. An overdue job, however, was stopped by its
+                // guard process and has not completed its work, whatever its exit status.
                 if job.isOver, reason != .overdue { continue }
                 context.console.errorLine(
                     "\(Tool.name): " + context.console.errorStyle.red("\(path) \(reason.text); stopping \(words[0])"))

@@ -1,13 +1,15 @@
 import ConclaveCore
 
-/// The variables in which a command finds a value, beside its standard input, where it is whole whatever it is.
+/// Passes a value to a command in environment variables. The command also receives the complete value on its standard
+/// input, whatever its size or content.
 enum ItemVariables {
-    /// Linux takes no variable of more than 128 KiB, its name and the zero byte at its end included.
+    /// Linux limits an environment variable to 128 KiB, including its name and the terminating zero byte.
     private static let sizeLimitBytes = 128 << 10
 
-    /// `NAME` has the value if it is text, `NAME_BASE64` whatever it is; each only if it fits.
+    /// Sets `NAME` to the value if it is text, and `NAME_BASE64` to its Base64 encoding. A variable that would be too
+    /// large is left unset.
     static func set(_ name: String, to value: [UInt8], in environment: inout [String: String]) {
-        // A variable's text ends at a zero byte.
+        // An environment variable cannot contain a zero byte.
         let text = value.contains(0) ? nil : String(validating: value, as: UTF8.self)
         environment[name] = text.flatMap { fits(name, $0.utf8.count) ? $0 : nil }
         let encoded = name + "_BASE64"

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// When a job has to stop unless a server confirms its session before: moments on ``SystemClock``.
+/// The times on ``SystemClock`` at which a job is stopped, unless a server confirms its session first.
 ///
 /// ```
 /// last answered    the client tries     SIGTERM    SIGKILL: the hold    the servers may
@@ -9,8 +9,9 @@ import ConclaveCore
 /// 0                2/3                  3/4        19/20                1
 /// ```
 ///
-/// The grace time lies inside the hold window, so that the job is over before anybody else can hold. It gets only the end of
-/// the window: a client whose server hangs needs two thirds of the timeout to notice, and that must not cost the job.
+/// The hold window is the time during which the session cannot have expired. The grace period lies inside it, so that
+/// the job has ended before another client can acquire the lock. The grace period takes only the end of the window,
+/// because a client needs two thirds of the timeout to notice a hung server, and the job should survive that failover.
 package struct JobDeadlines: Equatable, Sendable {
     package var terminateAt: Instant
     package var killAt: Instant
@@ -21,9 +22,9 @@ package struct JobDeadlines: Equatable, Sendable {
     }
 
     /// - Parameters:
-    ///   - confirmsPings: `false` for Apache's servers. The window then counts from an earlier ping, and closes soon after the client
-    ///     has noticed that its server hangs. A fortieth of the timeout is all that it can spare.
-    ///   - lockDelay: how long the next holder waits when the session has ended.
+    ///   - confirmsPings: `false` for Apache's servers. The window then starts at an earlier ping, and closes soon
+    ///     after the client notices a hung server. That leaves only a fortieth of the timeout for the grace period.
+    ///   - lockDelay: How long the next holder waits after the session has ended.
     package init(
         windowEnd: Instant, sessionTimeout: Duration, confirmsPings: Bool, grace: Duration, lockDelay: Duration = .zero
     ) {
@@ -32,6 +33,6 @@ package struct JobDeadlines: Equatable, Sendable {
         killAt = windowEnd.advanced(by: lockDelay)
     }
 
-    /// What tells them to the guard of the job.
+    /// The messages that send these deadlines to the job's guard process.
     var orders: [JobMessage] { [.killAt(.init(killAt)), .terminateAt(.init(terminateAt))] }
 }

@@ -1,19 +1,20 @@
 import ConclaveSystem
 
-/// Bytes that a command reads as its standard input, through a pipe. A command that does not read them does not mind.
+/// Feeds bytes to a command's standard input through a pipe. The command is free to ignore them.
 struct JobInput {
-    /// What the command reads from.
+    /// The read end of the pipe, which is passed to the command.
     let end: FileDescriptor
 
     init(_ bytes: [UInt8]) throws(SystemError) {
-        // Else the first command that does not read would end this process.
+        // Ignore SIGPIPE, which would kill this process when a command exits without reading its input.
         Signals.ignoreBrokenPipe()
         let pipe = try FileDescriptor.pipe()
         end = pipe.read
         do throws(SystemError) {
             try pipe.read.setNonBlocking(false)
             try pipe.write.setNonBlocking(false)
-            // A pipe holds less than the largest item, so this waits for the command, at most until the job is over.
+            // Write on a separate thread. The input can exceed the pipe's buffer, so the write may block until the
+            // command reads it or the job ends.
             _ = try ThreadHandle(name: "job input") {
                 try? pipe.write.writeAll(bytes)
                 pipe.write.close()
@@ -25,6 +26,6 @@ struct JobInput {
         }
     }
 
-    /// Closes the own copy of the end, once the command has its own.
+    /// Closes this process's copy of the read end. Call this after the command has inherited it.
     func leave() { end.close() }
 }

@@ -1,7 +1,8 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// When a job is over, and when what is left of it is killed: the decisions of ``JobGuard``.
+/// The state machine of ``JobGuard``. It decides when a job (the user's command and its descendants) has ended, and
+/// when its remaining processes are killed.
 ///
 /// ```
 /// command runs ──▶ command has ended, others work ──▶ over
@@ -11,38 +12,39 @@ package struct JobMachine: Sendable {
     package enum Action: Equatable, Sendable {
         /// Send a signal to every program of the job.
         case signal(Int32)
-        /// Send SIGKILL to every program of the job, and to what other guards below it look after.
+        /// Send SIGKILL to every process of the job, including the jobs of nested guards.
         case kill
-        /// Find out whether anybody is left, and tell by ``looked(isAnybodyLeft:now:)``.
+        /// Check whether any process of the job remains, and report the result to ``looked(isAnybodyLeft:now:)``.
         case look
         case report(JobMessage)
     }
 
-    /// How often it looks who is left once the command has ended. Most ends are told by the system; nobody tells when a
-    /// program begins a session of its own, which is how it leaves the job.
+    /// The range of polling intervals after the command has exited. The kernel reports most exits, but it does not
+    /// report when a process leaves the job by starting its own session.
     private static let firstPauseMilliseconds: Int64 = 10
     private static let longestPauseMilliseconds: Int64 = 1_000
-    /// How often it kills again what is still there.
+    /// The interval at which SIGKILL is repeated while processes remain.
     private static let killPauseMilliseconds: Int64 = 20
 
-    /// How long the job gets to end once the tool has gone.
+    /// The job's grace period after the tool has died.
     private let patienceMilliseconds: Int64
     private var hasCommandEnded = false
     private var isStopping = false
     private var isKilling = false
     /// The end of the grace time.
     private var killAt = Instant.distantFuture
-    /// What the hold window allows; the tool postpones them.
+    /// The deadlines that stop the job before its ZooKeeper session can expire. The tool keeps postponing them.
     private var limits = JobDeadlines(terminateAt: .distantFuture, killAt: .distantFuture)
     private var lookAt = Instant.distantFuture
     private var pauseMilliseconds = Self.firstPauseMilliseconds
-    /// A list of processes can miss one that is started while it is made, two in a row do not.
+    /// The number of consecutive scans that found no process. Two are required, because a single scan can miss a
+    /// process that starts during the scan.
     private var emptyLooks = 0
     package private(set) var isOver = false
 
     package init(patienceMilliseconds: Int64) { self.patienceMilliseconds = patienceMilliseconds }
 
-    /// When ``tick(now:)`` wants to be called.
+    /// The time at which ``tick(now:)`` must be called next.
     package var deadline: Instant {
         guard !isKilling else { return lookAt }
         return min(killAt, lookAt, limits.killAt, isStopping ? .distantFuture : limits.terminateAt)
@@ -56,7 +58,8 @@ package struct JobMachine: Sendable {
         return [.report(ending)] + otherEnded(now: now)
     }
 
-    /// Another program of the job has ended. Mostly it was the last, which the system tells at once; a look costs more.
+    /// Handles the exit of a process other than the command. The costly scan is delayed briefly, because this was
+    /// usually the last process, which the kernel reports immediately.
     package mutating func otherEnded(now: Instant) -> [Action] {
         if hasCommandEnded { lookAt = min(lookAt, now.advanced(byMilliseconds: 1)) }
         return []
@@ -96,7 +99,8 @@ package struct JobMachine: Sendable {
         return []
     }
 
-    /// The tool has ended, however that came: what it held goes with its session, so the job has to end before.
+    /// Handles the death of the tool. Its locks are released when its session ends, so the job must be stopped before
+    /// then.
     package mutating func toolGone(now: Instant) -> [Action] { stop(within: patienceMilliseconds, now: now) }
 
     package mutating func tick(now: Instant) -> [Action] {
@@ -117,11 +121,11 @@ package struct JobMachine: Sendable {
         return terminate()
     }
 
-    /// Once only: some programs take a second SIGTERM for impatience.
+    /// Sends SIGTERM at most once, because some programs treat a second SIGTERM as a request to exit immediately.
     private mutating func terminate() -> [Action] {
         guard !isStopping else { return [] }
         isStopping = true
-        // Who is stopped would not hear the first.
+        // Also send SIGCONT, because a stopped process cannot handle SIGTERM.
         return [.signal(Signal.terminate.rawValue), .signal(Signal.resume.rawValue)]
     }
 }

@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// What the tool and the guard of a job tell each other. Five bytes each: what it is, and a number, little-endian.
+/// A message between the tool and a job's guard process. Each has five bytes: a type byte and a little-endian 32-bit
+/// number.
 package enum JobMessage: Equatable, Sendable {
     /// A moment on the system's clock, which both processes share: the low 32 bits of its milliseconds.
     package struct Time: Equatable, Sendable {
@@ -10,34 +11,35 @@ package enum JobMessage: Equatable, Sendable {
 
         package init(_ instant: Instant) { bits = Int32(truncatingIfNeeded: instant.milliseconds) }
 
-        /// Right if it is less than 24 days from now, which is the longest session.
+        /// Reconstructs the full instant. The result is correct within 24 days of `now`, which is the longest possible
+        /// session timeout.
         package func instant(near now: Instant) -> Instant {
             Instant(milliseconds: now.milliseconds + Int64(bits &- Int32(truncatingIfNeeded: now.milliseconds)))
         }
     }
 
-    // Orders.
+    // Messages from the tool to the guard.
     /// Pass a signal on to the job.
     case signal(Int32)
-    /// End the job: SIGTERM, and SIGKILL after so long.
+    /// Stop the job with SIGTERM, followed by SIGKILL after the grace period.
     case stop(graceMilliseconds: Int32)
-    /// Send SIGTERM at that moment, unless another is told before; see ``JobDeadlines``.
+    /// Send SIGTERM at this time, unless a later message replaces the time first. See ``JobDeadlines``.
     case terminateAt(Time)
-    /// The same for SIGKILL.
+    /// Send SIGKILL at this time, unless a later message replaces the time first.
     case killAt(Time)
-    /// The next four bytes of the ``SessionWill``.
+    /// The next four bytes of the ``SessionWill``, which lets the guard close the session if the tool dies.
     case will(Int32)
-    /// The tool has heard that the job is over, and sees to its session by itself.
+    /// The tool knows that the job has ended and will manage its own session, so the guard must not close it.
     case dismissed
 
-    // Reports.
+    // Messages from the guard to the tool.
     /// The job is being stopped because its deadline has passed.
     case overdue
-    /// The command runs, as this process.
+    /// The command has started with this process id.
     case started(Int32)
-    /// It cannot be run: the number of the error.
+    /// The command could not be started. The value is the `errno`.
     case failed(Int32)
-    /// The command has exited with this status; what it started may still work.
+    /// The command has exited with this status. Its child processes may still be running.
     case exited(Int32)
     /// A signal has ended the command.
     case signalled(Int32)
@@ -65,7 +67,7 @@ package enum JobMessage: Equatable, Sendable {
         return [kind] + (0..<4).map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
     }
 
-    /// - Parameter bytes: as many as a message has; `nil` for a kind that does not exist.
+    /// Decodes a message. Returns `nil` unless `bytes` has exactly ``byteCount`` bytes and a known type.
     package init?(_ bytes: some Collection<UInt8>) {
         guard let kind = bytes.first, bytes.count == Self.byteCount else { return nil }
         let number = bytes.dropFirst().reversed().reduce(Int32(0)) { $0 << 8 | Int32($1) }
@@ -86,7 +88,7 @@ package enum JobMessage: Equatable, Sendable {
         }
     }
 
-    /// Takes the whole messages from the beginning of a buffer.
+    /// Removes and decodes all complete messages at the start of `buffer`.
     package static func take(from buffer: inout [UInt8]) -> [JobMessage] {
         let whole = buffer.count / byteCount
         defer { buffer.removeFirst(whole * byteCount) }

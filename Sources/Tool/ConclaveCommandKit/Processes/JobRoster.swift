@@ -1,6 +1,6 @@
 import ConclaveSystem
 
-/// Whom the guard of a job signals and waits for, by what the system tells of its processes.
+/// Determines which processes a job's guard signals and waits for. The answer depends on what the system supports:
 ///
 /// | The system | A job is |
 /// |---|---|
@@ -9,7 +9,7 @@ import ConclaveSystem
 /// | lists processes only (macOS), and the command is in the tool's group | its descendants in that group, also after their parents have ended |
 /// | lists nothing (no `/proc`), and the command is in the tool's group | the command |
 ///
-/// The command always belongs to it until it has ended, whatever a list says.
+/// The command itself always belongs to the job until it exits, even if the process list omits it.
 package struct JobRoster: Sendable {
     private struct Identity: Hashable {
         let id: Int32
@@ -23,13 +23,14 @@ package struct JobRoster: Sendable {
     private let sharesGroup: Bool
     private let adopter: (id: Int32, session: Int32)?
     private var hasCommandEnded = false
-    /// The descendants that were found last time: when their parents have ended, nothing else leads to them.
+    /// The descendants found by the previous scan. They are remembered because they cannot be traced once their parents
+    /// have exited.
     private var known: Set<Identity> = []
 
     /// - Parameters:
-    ///   - outerGroup: the process group of the tool.
-    ///   - sharesGroup: whether the command was started in that group; else it leads one.
-    ///   - adopter: the guard and its session, if it becomes the parent of orphans.
+    ///   - outerGroup: The tool's process group.
+    ///   - sharesGroup: Whether the command was started in the tool's group instead of leading its own.
+    ///   - adopter: The guard's process id and session id, if the guard becomes the parent of orphans.
     package init(command: Int32, outerGroup: Int32, sharesGroup: Bool, adopter: (id: Int32, session: Int32)?) {
         self.command = command
         self.outerGroup = outerGroup
@@ -40,14 +41,14 @@ package struct JobRoster: Sendable {
     /// Whether the job is over when the guard has no children.
     package var adoptsOrphans: Bool { adopter != nil }
 
-    /// From now on its id may be somebody else's.
+    /// Records that the command has exited. Its process id may now be reused, so it must not be signalled.
     package mutating func commandEnded() { hasCommandEnded = true }
 
-    /// To whom a signal is sent, as kill(2) wants it: a process, or a group as a negative number. Each program hears it once.
+    /// Returns the targets for kill(2): process ids, or negated group ids. Each process is covered exactly once.
     ///
     /// - Parameters:
-    ///   - processes: all that there are; `nil` if the system does not tell.
-    ///   - isLast: whether it is SIGKILL.
+    ///   - processes: All processes of the system, or `nil` if they cannot be listed.
+    ///   - isLast: Whether the signal is SIGKILL.
     package mutating func recipients(among processes: [ProcessEntry]?, isLast: Bool) -> [Int32] {
         let own = sharesGroup ? command : -command
         if let tree = tree(processes) {
@@ -59,7 +60,7 @@ package struct JobRoster: Sendable {
         return (hasCommandEnded ? [] : [own]) + descendants(among: processes)
     }
 
-    /// - Parameter groupExists: asks the system whether anybody is in a process group.
+    /// - Parameter groupExists: Returns whether a process group still has members.
     package mutating func isAnybodyLeft(among processes: [ProcessEntry]?, groupExists: (Int32) -> Bool) -> Bool {
         guard hasCommandEnded else { return true }
         if let tree = tree(processes) { return !tree.members.isEmpty }
@@ -71,7 +72,8 @@ package struct JobRoster: Sendable {
         return JobTree(processes, below: adopter.id, session: adopter.session)
     }
 
-    /// Those in the tool's group, without the command. A nested guard has another group, so its job is left to it.
+    /// Returns the command's descendants in the tool's process group. A nested guard runs in another group, so its job
+    /// is left for that guard to handle.
     private mutating func descendants(among processes: [ProcessEntry]?) -> [Int32] {
         guard let processes else { return [] }
         let group = processes.filter { $0.group == outerGroup && !$0.isZombie }

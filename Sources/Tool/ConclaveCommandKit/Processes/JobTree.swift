@@ -1,17 +1,18 @@
 import ConclaveSystem
 
-/// The programs of a job: everything that its guard has started, directly or not, but for what has begun a session of
-/// its own (`setsid`, daemons).
+/// The processes of a job: all descendants of its guard process, except those that have started their own session
+/// (`setsid`, daemons).
 ///
-/// A process group would not do: `timeout` and shells with job control give what they start groups of its own.
+/// A process group would not be enough, because `timeout` and shells with job control put their children into new
+/// groups.
 package struct JobTree: Sendable {
-    /// Parents before their children.
+    /// All processes of the job, with parents before their children.
     package let members: [ProcessEntry]
-    /// The same without what other guards look after, with these guards.
+    /// The members without the descendants of nested guards. The nested guards themselves are included.
     private let ownMembers: [ProcessEntry]
 
     /// - Parameters:
-    ///   - processes: all that there are.
+    ///   - processes: all processes of the system.
     ///   - guardian: the process id of the guard.
     ///   - session: the session in which the job was started.
     package init(_ processes: [ProcessEntry], below guardian: Int32, session: Int32) {
@@ -26,21 +27,21 @@ package struct JobTree: Sendable {
             members.append(process)
             if isOwn { ownMembers.append(process) }
             let isGuard = process.name == JobGuard.name
-            // Each process has one parent; taken out, for lists that were made while numbers were used anew.
+            // Remove each entry when it is visited. Process ids reused during the listing could otherwise form a cycle.
             next += (children.removeValue(forKey: process.id) ?? []).map { ($0, isOwn && !isGuard) }
         }
         self.members = members
         self.ownMembers = ownMembers
     }
 
-    /// To whom a signal is sent, as kill(2) wants it: a process, or a group as a negative number.
+    /// Returns the targets for kill(2): process ids, or negated group ids.
     ///
-    /// Groups are told as a whole, so that no program slips through that is being started.
+    /// Whole groups are signalled where possible, so that a process that is just being forked is not missed.
     ///
     /// - Parameters:
-    ///   - outerGroup: the group of the tool, in which there may be programs that are not of the job.
-    ///   - isLast: whether it is SIGKILL. Any other signal does not go to what a guard below looks after: the tool that
-    ///     it belongs to hears the signal and passes it on, and some programs take a second one for impatience.
+    ///   - outerGroup: The tool's process group, which may contain processes that are not part of the job.
+    ///   - isLast: Whether the signal is SIGKILL. Other signals skip the jobs of nested guards, because the nested tool
+    ///     forwards them itself and some programs exit immediately on a second signal.
     package func recipients(outerGroup: Int32, isLast: Bool) -> [Int32] {
         var seen: Set<Int32> = []
         return (isLast ? members : ownMembers)

@@ -1,8 +1,8 @@
 import ConclaveSystem
 
-/// Says why a command that has ended still holds: programs that it has started work on.
+/// Tells the user that a job is not over, although its command has exited, because child processes are still running.
 struct LeftoverNotice: Sendable {
-    /// Who ends within this time is not worth a word.
+    /// No notice is printed if the remaining processes exit within this time.
     private static let delay = Duration.seconds(3)
     private static let nameLimit = 5
 
@@ -16,10 +16,11 @@ struct LeftoverNotice: Sendable {
         self.consequence = consequence
     }
 
-    /// Waits for the command's end, and writes a line if the job then is not over soon. Ends when it is cancelled.
+    /// Waits for the command to exit, and prints the notice unless the whole job ends soon afterwards. Cancellation
+    /// suppresses the notice.
     func watch(_ job: Job, _ console: Console) async {
         _ = await job.commandEnding()
-        // Throws only when cancelled, because the job is over.
+        // The sleep throws only on cancellation, which means that the job is over.
         guard (try? await Task.sleep(for: Self.delay)) != nil, !job.isOver else { return }
         console.errorLine(text(job.programs))
     }

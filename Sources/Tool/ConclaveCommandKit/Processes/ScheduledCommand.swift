@@ -7,20 +7,20 @@ import Recipes
 struct ScheduledCommand: Sendable {
     let words: [String]
     let path: String
-    /// `nil` if none was asked for. A signal that is passed on is not followed by SIGKILL then.
+    /// The grace period, or `nil` if the user gave none. In that case a forwarded signal is not followed by SIGKILL.
     let grace: Duration?
-    /// How long a run may go on after a signal; `nil` if signals are passed on.
+    /// How long a run may continue after a signal, or `nil` if signals are forwarded to the command immediately.
     let drain: Duration?
     let service: ServiceClient
     let context: ToolContext
 
-    /// - Parameter closing: is fired by a signal, which ends this process after the run.
+    /// - Parameter closing: Fired when a signal arrives, which makes this process exit after the run.
     func perform(_ run: Schedule.Run, on client: ZooKeeperClient, closing: OneShot<Void>) async throws {
         service.say(
             "runs \(words[0]), " + (run.isManual ? "asked for" : "due") + " at \(DateText.java(run.dueMilliseconds))")
         let command = HeldCommand(
             words: words, path: path, token: run.token, grace: grace ?? LockTool.defaultGrace, client: client)
-        // What the job hears.
+        // Only the signals delivered to this object are forwarded to the job.
         let signals = Interrupts()
         let (draining, terminated) = (Drain(limit: drain ?? .zero), OneShot<Void>())
         @Sendable func terminate(_ reason: String) {
@@ -43,7 +43,8 @@ struct ScheduledCommand: Sendable {
         defer { for timer in timers { timer.cancel() } }
         let take: Interrupts.Handler = { signal, isKey in
             let isFirst = closing.fire(())
-            // A key has reached the job already.
+            // A signal from the keyboard, such as Ctrl-C, cannot be deferred, because the terminal has already sent it
+            // to the job.
             if let drain, !isKey {
                 if isFirst { service.say("ends after this run, within \(DurationText.format(drain))") }
                 return draining.take()
@@ -55,7 +56,8 @@ struct ScheduledCommand: Sendable {
             try await start(command, run, context.with(environment: environment(of: run), interrupts: signals))
         }
         if case .lost = result {
-            // The job is stopped a little before the duty is lost. Only the loss records the run as interrupted, by cancelling this task.
+            // The job is stopped shortly before this scheduler loses its leadership. Wait for that loss to cancel this
+            // task, because only then is the run recorded as interrupted.
             run.giveUp()
             try await OneShot<Void>().wait()
         }

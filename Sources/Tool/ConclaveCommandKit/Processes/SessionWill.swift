@@ -1,18 +1,20 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What the guard of a job needs to close the session of a tool that has died.
+/// The connection details and credentials with which a job's guard process closes the tool's session if the tool dies.
 ///
-/// It has secrets, so it travels only through the socket between the two, and no message shows it.
+/// They include secrets, so they are sent only over the socket between tool and guard, and never appear in messages.
 package struct SessionWill: Sendable {
-    /// A longer one is not sent, and the session ends by its timeout: it must fit into the socket before the guard reads.
+    /// The maximum encoded size, which must fit into the socket's buffer before the guard starts reading. A larger will
+    /// is not sent, and the session then ends by its timeout.
     package static let limitBytes = 4_096
-    /// How long the guard looks for a server, at most.
+    /// The guard's timeout for connecting to a server.
     private static let connectLimit = Duration.seconds(5)
 
     package let access: SessionAccess
     package let ticket: SessionTicket
-    /// A session whose tool dies before this moment is left to its timeout: `--at-least`.
+    /// If the tool dies before this time, the guard leaves the session to expire instead of closing it. `--at-least`
+    /// sets it.
     package let notBefore: Instant
 
     package init(access: SessionAccess, ticket: SessionTicket, notBefore: Instant) {
@@ -21,12 +23,12 @@ package struct SessionWill: Sendable {
         self.notBefore = notBefore
     }
 
-    /// For the present session of a client, under which no other job may run at the same time.
+    /// Creates a will for the client's current session. No other job may run under that session at the same time.
     init(_ client: ZooKeeperClient, notBefore: Instant = .start) {
         self.init(access: client.access, ticket: client.ticket, notBefore: notBefore)
     }
 
-    /// `nil` if orders are missing.
+    /// Decodes the payloads of `.will` messages. Returns `nil` if they are incomplete.
     package init?(words: [Int32]) {
         var writer = ByteWriter()
         for word in words { writer.writeInt32(word) }
@@ -55,13 +57,13 @@ package struct SessionWill: Sendable {
         }
     }
 
-    /// What tells it to the guard; nothing if it is beyond ``limitBytes``.
+    /// The messages that send this will to the guard. The list is empty if the will exceeds ``limitBytes``.
     package var orders: [JobMessage] {
         let bytes = bytes
         guard bytes.count <= Self.limitBytes else { return [] }
         var reader = ByteReader(bytes + [0, 0, 0])
         var orders: [JobMessage] = []
-        // Fails at the end.
+        // The read fails at the end of the bytes, which ends the loop.
         while let word = try? reader.readInt32() { orders.append(.will(word)) }
         return orders
     }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Passes signals on to a job, those that come while it is being started as well.
+/// Forwards signals to a job. Signals that arrive while the job is starting are buffered.
 final class SignalRelay: Sendable {
     private struct State {
         var pending: [Int32] = []
@@ -8,14 +8,14 @@ final class SignalRelay: Sendable {
         var last: (signal: Int32, at: ContinuousClock.Instant)?
     }
 
-    /// `timeout` and shells send a signal to a process and then to its group, which is one request. Programs that get it
-    /// directly see one too, for a signal that waits to be felt does not come twice.
+    /// Repetitions of a signal within this interval count as one. `timeout` and shells signal a process and then its
+    /// group. A program run directly would also see only one signal, because the kernel merges pending signals.
     static let oneRequest = Duration.milliseconds(50)
 
     private let state = Mutex(State())
 
-    /// Takes what ``Interrupts`` has got. A job that shares the terminal hears its keys by itself, but not before it
-    /// has been started.
+    /// Forwards a signal from ``Interrupts``. Keyboard signals are not forwarded to a running job that shares the
+    /// terminal, because the job receives them directly.
     @Sendable func take(_ signal: Int32, isKey: Bool) {
         let now = ContinuousClock.now
         let job: Job? = state.withLock { state in
@@ -37,10 +37,10 @@ final class SignalRelay: Sendable {
 }
 
 extension Job {
-    /// Starts a command for the user and attends to it; from here on a request to end is the command's affair, also one
-    /// that comes while it is being started: when it has ended, so do we.
+    /// Starts the user's command and runs `body` with the job. From the start, termination signals are forwarded to the
+    /// job instead of cancelling this task, so the tool exits only after the job.
     ///
-    /// - Parameter body: must not return before the job is over.
+    /// - Parameter body: Must not return before the job is over.
     static func run<R>(
         _ words: [String], _ context: ToolContext, environment: [String: String], input: [UInt8]? = nil,
         patience: Duration, hold: JobHold? = nil, will: SessionWill?, _ body: (Job) async throws -> R

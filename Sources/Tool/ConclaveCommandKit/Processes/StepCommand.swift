@@ -1,10 +1,11 @@
 import ConclaveCore
 
-/// Runs the user's command for one of many steps, says so if it takes long, and stops it when the task is cancelled.
+/// Runs the user's command for one step, such as applying a value or committing a change. It prints reminders while the
+/// step is slow, and stops the command when the task is cancelled.
 struct StepCommand: Sendable {
     static let timeLimitHelp = "stop COMMAND after this time; it has failed then (default: no limit)"
 
-    /// When a step that runs is first worth a line. Each next pause is twice as long.
+    /// The delay before the first reminder that a step is still running. The delay doubles after each reminder.
     private static let firstPause = Duration.seconds(10)
 
     let words: [String]
@@ -12,9 +13,9 @@ struct StepCommand: Sendable {
     let context: ToolContext
 
     /// - Parameters:
-    ///   - step: what messages call it.
-    ///   - hold: the session under which it runs, if it needs one.
-    /// - Throws: ``CommandFailure`` unless it has ended by itself with status 0.
+    ///   - step: The step's name in messages.
+    ///   - hold: The session under which the command runs, if it needs one.
+    /// - Throws: ``CommandFailure`` unless the command exits on its own with status 0.
     func run(
         _ step: String, environment: [String: String], input: [UInt8], hold: JobHold? = nil, will: SessionWill? = nil
     ) async throws {
@@ -43,7 +44,7 @@ struct StepCommand: Sendable {
 
     private func remind(of step: String) async {
         var (pause, total) = (Self.firstPause, Duration.zero)
-        // Throws only when cancelled, because the step is over.
+        // The sleep throws only on cancellation, which means that the step is over.
         while (try? await Task.sleep(for: pause, clock: .continuous)) != nil {
             total += pause
             pause *= 2

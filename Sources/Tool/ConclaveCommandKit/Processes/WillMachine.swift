@@ -1,20 +1,21 @@
 import ConclaveCore
 
-/// Whether ``JobGuard`` closes the session of its tool once the job is over.
+/// Decides whether ``JobGuard`` closes the tool's ZooKeeper session once the job is over.
 ///
-/// It takes two proofs. The tool is dead: its end of the socket is closed, which never happens to a stopped process. And nothing is
-/// left that the job has started: the guard adopts orphans and has no children. A list of processes is no such proof, for it may
-/// hide some.
+/// Two facts must be proven first. The tool must be dead, which its closed socket shows; a suspended process keeps its
+/// socket open. And no process of the job may remain, which is certain when the guard adopts orphans and has no
+/// children. A process list cannot prove that, because it may hide processes.
 package struct WillMachine: Sendable {
     package enum Verdict: Sendable {
-        /// Ask again after the next event, or at that moment.
+        /// Ask again after the next event or at the given time, whichever comes first.
         case wait(until: Instant)
-        /// The session is the tool's affair, or ends by its timeout.
+        /// Do not close the session. Either the tool manages it, or it expires.
         case leave
         case close(SessionWill)
     }
 
-    /// How long the last children may take to vanish after the job. One that stays is a daemon.
+    /// How long to wait for the guard's last children to exit after the job. A child that stays longer is assumed to be
+    /// a daemon.
     package static let childrenMilliseconds: Int64 = 1_000
 
     private var words: [Int32] = []
@@ -32,16 +33,17 @@ package struct WillMachine: Sendable {
 
     package mutating func toolDied(now: Instant) { toolDiedAt = now }
 
-    /// The socket has failed, which proves nothing.
+    /// Handles a socket error. An error does not prove that the tool is dead, so the session is left open.
     package mutating func channelFailed() { isDismissed = true }
 
     /// The guard, which adopts orphans, has no children left.
     package mutating func childrenGone() { hasChildren = false }
 
-    /// To be asked only when the job is over.
+    /// Decides what to do with the session. Call this only after the job is over.
     package mutating func verdict(now: Instant) -> Verdict {
         guard !isDismissed, let will = SessionWill(words: words) else { return .leave }
-        // One signal may have killed both, and the job was faster. A tool that lives dismisses its guard.
+        // Wait until the tool either dismisses the guard or dies. One signal may have killed both the job and the tool,
+        // with the job exiting first.
         guard let toolDiedAt else { return .wait(until: .distantFuture) }
         guard will.notBefore <= toolDiedAt else { return .leave }
         guard hasChildren else { return .close(will) }

@@ -3,12 +3,12 @@ import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 
-/// A folder with an authority and the certificates that it has signed.
+/// A folder with a certificate authority (CA) and the certificates that it has signed.
 struct CertificateFolder {
     static let authorityDays = 3_650
 
     let path: String
-    /// Whether the authority has just been made.
+    /// Whether the CA was created when this folder was opened.
     let isNew: Bool
     private let authority: CertifiedKey
     private let now: CalendarTime
@@ -44,23 +44,23 @@ struct CertificateFolder {
         guard now < end else { throw ToolFailure("the CA in \(key) expired on \(end)") }
     }
 
-    /// That of the authority.
+    /// The expiry time of the CA's certificate.
     var end: CalendarTime { authority.certificate.end }
 
-    /// Whether the file with the list is missing although the CA is not new: what it has revoked before is not known.
+    /// Whether an existing CA has no revocation list file, so that its earlier revocations are unknown.
     var lacksList: Bool { !isNew && PrivateFile.stamp(Self.listFile(in: path)) == nil }
 
-    /// Writes the CA's certificate and its revocation list into one file, if that is missing or there is something to add.
-    /// Other CAs and lists in it stay, unless the CA is new.
+    /// Writes the CA's certificate and its revocation list to one file, if the file is missing or there are
+    /// certificates to revoke. Other CAs and lists in the file are kept, unless the CA is new.
     ///
-    /// - Parameter files: each has a certificate of this CA.
-    /// - Returns: those certificates, and how many the list names; `nil` if nothing was written.
+    /// - Parameter files: The files with the certificates to revoke, which this CA must have issued.
+    /// - Returns: The revoked certificates and the total length of the list, or `nil` if nothing was written.
     func revoke(_ files: [String]) throws(ToolFailure) -> (certificates: [Certificate], count: Int)? {
         guard !files.isEmpty || isNew || lacksList else { return nil }
         do {
             let (target, label) = (Self.listFile(in: path), RevocationList.label)
             let certificates = try files.map(certificate(in:))
-            // Two at the same time would each write a list without the other one's certificates.
+            // Lock the folder, because two concurrent revocations would overwrite each other's additions to the list.
             let lock = try files.isEmpty ? nil : lock()
             defer { withExtendedLifetime(lock) {} }
             var (own, others) = ([RevocationList](), "")
@@ -101,7 +101,7 @@ struct CertificateFolder {
         return certificate
     }
 
-    /// - Returns: at least one.
+    /// Parses all PEM blocks with the given label. Throws if there are none.
     private static func read<Item>(_ file: String, _ label: String, _ parse: ([UInt8]) throws -> Item) throws -> [Item]
     {
         let bytes = try StoreFile.read(file)
@@ -115,9 +115,9 @@ struct CertificateFolder {
         }
     }
 
-    /// - Parameter hosts: at least one; the first names the file.
+    /// - Parameter hosts: The server's names and addresses. The first is required and determines the file name.
     func issue(server hosts: [String], days: Int) throws(ToolFailure) -> (file: String, certificate: Certificate) {
-        // With the blank no client has the same identity.
+        // Client names cannot contain a space, so no client can have this identity.
         let name = String("server \(hosts[0])".prefix(64))
         let use = CertificateDraft.Use.server(hosts.map { CertificateDraft.Host($0) })
         return try issue(name, use, days, to: Self.file(ofServer: hosts[0], in: path))
@@ -130,7 +130,7 @@ struct CertificateFolder {
     private func issue(
         _ name: String, _ use: CertificateDraft.Use, _ days: Int, to file: String
     ) throws(ToolFailure) -> (file: String, certificate: Certificate) {
-        // From yesterday on, for machines whose clocks are behind.
+        // Start the validity a day early, to allow for machines whose clocks are behind.
         let validity = now.adding(days: -1)...min(now.adding(days: days), end)
         do {
             let key = try CertifiedKey(.init(name: name, use: use, validity: validity), signedBy: authority)

@@ -1,10 +1,11 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// The files that servers of a quorum find: configuration and number, each in its server's folder.
+/// Writes the configuration file and the `myid` file into the folder of each server of `conclave quorum`.
 enum QuorumFiles {
-    /// Writes them all.
-    /// - Throws: if a folder belongs to a server with another number, or something cannot be written.
+    /// Writes the files of all servers.
+    ///
+    /// - Throws: If a folder belongs to a server with another id, or a write fails.
     static func write(_ plan: QuorumPlan) throws(ToolFailure) {
         do throws(DiskError) {
             var disk = FileDisk()
@@ -22,7 +23,7 @@ enum QuorumFiles {
         }
     }
 
-    /// A folder that another server uses must not become this one's.
+    /// Throws if the folder's `myid` file names a different server.
     private static func checkNumber(of member: QuorumPlan.Member, _ disk: inout FileDisk) throws(DiskError) {
         let file = try disk.open(member.numberPath)
         defer { disk.close(file) }

@@ -1,31 +1,31 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// What `conclave quorum` asks for.
+/// An action that ``QuorumMachine`` asks its driver to perform.
 package enum QuorumAction: Equatable, Sendable {
     case start(Int)
-    /// ``QuorumMachine/delayPassed(_:)`` follows.
+    /// Call ``QuorumMachine/delayPassed(_:)`` for this server after the delay.
     case startLater(Int, milliseconds: Int64)
     case signal(Int, Signal)
-    /// ``QuorumMachine/graceOver(_:)`` follows.
+    /// Call ``QuorumMachine/graceOver(_:)`` for this shutdown stage after the delay.
     case limitGrace(stage: Int, milliseconds: Int64)
-    /// A sentence for the user.
+    /// Print a message for the user.
     case tell(String)
     case warn(String)
-    /// Everybody serves for the first time.
+    /// Announce that all servers are serving for the first time.
     case announce
-    /// All processes have ended: so may the tool. The text says why it has failed.
+    /// Exit the tool, because all server processes have ended. `failure` is the reason if the run has failed.
     case finish(failure: String?)
 }
 
-/// Looks after the servers of `conclave quorum`: a machine that is told what its processes do, and says what is to be done.
+/// The state machine that supervises the server processes of `conclave quorum`. It takes events and produces actions.
 ///
 /// ```
 ///   starting ─ all serve ─▶ running ─ interrupted, or nobody left ─▶ stopping ─ all ended ─▶ finish
 ///       └── one ended: failure ─────────────────────────────────────────▲
 /// ```
 ///
-/// Stopping goes in stages, so that nobody is elected for nothing: observers, then followers, then the leader.
+/// To avoid needless elections, servers are stopped in stages: first observers, then followers, then the leader.
 package struct QuorumMachine: Sendable {
     package enum Phase: Equatable, Sendable { case starting, running, stopping }
 
@@ -35,16 +35,16 @@ package struct QuorumMachine: Sendable {
         var process: Int32?
         var startedAt = Instant.start
         var serves = false
-        /// Ends in a row that came soon after the start.
+        /// The number of consecutive times that the server exited soon after starting.
         var earlyEnds = 0
         var isAwaitingRestart = false
     }
 
-    /// A process that ends sooner has not really run.
+    /// An exit within this time after the start counts as an early exit.
     package static let earlyMilliseconds: Int64 = 10_000
-    /// After so many early ends in a row a server stays down.
+    /// The number of consecutive early exits after which a server is no longer restarted.
     package static let earlyEndLimit = 5
-    /// How long processes may take to end by themselves.
+    /// The grace period between SIGTERM and SIGKILL.
     package static let graceMilliseconds: Int64 = 10_000
 
     package private(set) var phase = Phase.starting
@@ -71,7 +71,7 @@ package struct QuorumMachine: Sendable {
 
     package var hasActions: Bool { !actions.isEmpty }
 
-    /// How the start is going; `nil` once it is over.
+    /// A description of the startup progress, or `nil` once startup is over.
     package var progress: String? {
         guard phase == .starting else { return nil }
         return "\(servers.count(where: \.serves)) of \(servers.count) servers serve"
@@ -86,7 +86,7 @@ package struct QuorumMachine: Sendable {
         }
     }
 
-    /// It could not even be started.
+    /// Handles a server process that could not be spawned.
     package mutating func startFailed(_ id: Int, _ reason: String) {
         fail("server \(id): \(reason)")
     }
@@ -107,15 +107,14 @@ package struct QuorumMachine: Sendable {
             tell("server \(id) leads")
         case .event(let event) where event.kind == .cannotHeal && phase == .starting:
             fail("server \(id) \(event.message)")
-        // A new server heals too, which is no news.
+        // Show only warnings and errors, because a new server also reports healing when it first fetches its data.
         case .event(let event) where [.healing, .cannotHeal].contains(event.kind) && event.level >= .warning:
             warn("server \(id) \(event.message)")
         case .event: break
         }
     }
 
-    /// A process has ended.
-    /// - Parameter lastLines: what it wrote last.
+    /// Handles the exit of a server process. `lastLines` is the end of its output.
     package mutating func ended(_ id: Int, _ status: ExitStatus, lastLines: [String], now: Instant) {
         guard let index = index(of: id), let process = servers[index].process else { return }
         let lived = now.milliseconds(since: servers[index].startedAt)
@@ -139,7 +138,7 @@ package struct QuorumMachine: Sendable {
         actions.append(.start(id))
     }
 
-    /// The user wants it to end; the second time at once.
+    /// Handles a signal from the user. The first starts an orderly shutdown, and a second kills all servers.
     package mutating func interrupted() {
         guard phase == .stopping else { return stop() }
         stage += 1
@@ -167,7 +166,7 @@ package struct QuorumMachine: Sendable {
         }
         servers[index].isAwaitingRestart = true
         tell("server \(id) is started again")
-        // At once after a long life; then half a second, one, two and four.
+        // Restart immediately after a long run. After early exits, back off for 0.5, 1, 2 and 4 seconds.
         actions.append(.startLater(id, milliseconds: count == 0 ? 0 : 250 << Int64(count)))
     }
 
@@ -176,7 +175,8 @@ package struct QuorumMachine: Sendable {
         fail("no server is left")
     }
 
-    /// What the end of a server means for the others.
+    /// Returns a suffix for the message about a server's exit, which warns of a lost quorum and suggests `--restart`
+    /// once.
     private mutating func consequence() -> String {
         let voters = servers.filter { !$0.isObserver }
         let alive = voters.count { $0.process != nil }
@@ -197,7 +197,7 @@ package struct QuorumMachine: Sendable {
         nextStage()
     }
 
-    /// Ends those whose turn it is, once their predecessors have ended.
+    /// Sends SIGTERM to the servers of the next shutdown stage, once all servers of earlier stages have exited.
     private mutating func nextStage() {
         guard !isFinished else { return }
         guard servers.contains(where: { $0.process != nil }) else {
@@ -206,7 +206,7 @@ package struct QuorumMachine: Sendable {
         }
         func isAwaited(_ server: Server) -> Bool { server.process != nil && isDue(server) }
         guard !servers.contains(where: isAwaited) else { return }
-        // Somebody is left, so some stage has somebody.
+        // Skip empty stages. The loop terminates, because at least one server is still running.
         while !servers.contains(where: isAwaited) { stage += 1 }
         for server in servers where isAwaited(server) {
             actions.append(.signal(server.id, .terminate))
@@ -214,10 +214,10 @@ package struct QuorumMachine: Sendable {
         actions.append(.limitGrace(stage: stage, milliseconds: Self.graceMilliseconds))
     }
 
-    /// Observers in the first stage, followers in the second, the leader in the third.
+    /// Returns the shutdown stage in which a server is stopped.
     private func turn(of server: Server) -> Int { server.isObserver ? 1 : server.id == leader ? 3 : 2 }
 
-    /// Whether its turn to end has come.
+    /// Returns whether the shutdown has reached this server's stage.
     private func isDue(_ server: Server) -> Bool { turn(of: server) <= stage }
 
     private func role(of server: Server) -> String { server.isObserver ? ", an observer," : "" }

@@ -4,26 +4,27 @@ import ConclaveSystem
 /// Which servers `conclave quorum` starts: ports, folders and the configuration file of each.
 package struct QuorumPlan: Equatable, Sendable {
     package struct Member: Equatable, Sendable {
-        /// Its number, from 1.
+        /// The server id, starting at 1.
         package let id: Int
         package let isObserver: Bool
         package let clientPort: Int
         package let quorumPort: Int
         package let electionPort: Int
-        /// Where it keeps its data; its configuration and what it writes to its outputs lie there as well.
+        /// The directory that holds the server's data, configuration and log.
         package let directory: String
 
         package var address: String { "\(ServerConfiguration.loopback):\(clientPort)" }
         package var configurationPath: String { directory + "/zoo.cfg" }
         package var numberPath: String { directory + "/myid" }
         package var logPath: String { directory + "/server.log" }
-        /// Its ports with what they are for.
+        /// The server's ports, each with its purpose.
         package var ports: [(number: Int, use: String)] {
             [(clientPort, "clients"), (quorumPort, "followers"), (electionPort, "votes")]
         }
     }
 
-    /// From the first client port to the first ports for followers and for votes: 2181, 2888 and 3888 are the usual ones.
+    /// The offsets from a server's client port to its quorum and election ports. They yield the conventional 2181, 2888
+    /// and 3888.
     package static let quorumOffset = 707
     package static let electionOffset = 1707
     package static let maximumServers = 99
@@ -32,12 +33,13 @@ package struct QuorumPlan: Equatable, Sendable {
     package let members: [Member]
     /// The folder with the certificates; `nil` for servers without TLS.
     package var certificates: String?
-    /// By the numbers of the servers; empty if they have none.
+    /// The admin ports, keyed by server id. It is empty if the servers have no admin ports.
     package var adminPorts: [Int: Int] = [:]
 
-    /// Servers that vote come first.
+    /// Plans an ensemble in which the voting servers get the lowest ids.
     ///
-    /// - Parameter port: the port of a server for one use, by its number and the port that the rule of this plan gives it.
+    /// - Parameter port: Returns the port to use, given the server id, the port derived from `basePort`, and the port's
+    ///   purpose.
     package init<Failure: Error>(
         servers: Int, observers: Int, basePort: Int, directory: String,
         port: (_ server: Int, _ number: Int, _ use: String) throws(Failure) -> Int
@@ -54,7 +56,7 @@ package struct QuorumPlan: Equatable, Sendable {
         self.members = members
     }
 
-    /// What clients connect to.
+    /// The comma-separated client addresses of all servers.
     package var connectString: String { members.map(\.address).joined(separator: ",") }
 
     /// The configuration file of a server.
@@ -81,14 +83,14 @@ package struct QuorumPlan: Equatable, Sendable {
         for other in members {
             let role = other.isObserver ? "observer" : "participant"
             let address = "\(ServerConfiguration.loopback):\(other.quorumPort):\(other.electionPort)"
-            // The console asks the others at their ports for clients.
+            // Include the client address, because each server's console polls the other servers on their client ports.
             let client = adminPorts.isEmpty || certificates != nil ? "" : ";" + other.address
             lines.append("server.\(other.id)=\(address):\(role)\(client)")
         }
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// Backslashes mean something in such files.
+    /// Doubles backslashes, which are escape characters in configuration files.
     private static func escaped(_ text: String) -> String {
         text.split(separator: "\\", omittingEmptySubsequences: false).joined(separator: "\\\\")
     }

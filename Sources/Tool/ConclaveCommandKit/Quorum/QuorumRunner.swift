@@ -10,7 +10,7 @@ struct QuorumRunner: Sendable {
         case delayPassed(Int)
         case graceOver(Int)
         case interrupted
-        /// The line about the start is to be written anew.
+        /// It is time to redraw the startup progress line.
         case tick
     }
 
@@ -18,7 +18,7 @@ struct QuorumRunner: Sendable {
 
     private let plan: QuorumPlan
     private let context: ToolContext
-    /// Whether what servers write is shown.
+    /// Whether the servers' output is shown.
     private let isVerbose: Bool
     private var machine: QuorumMachine
     private var processes: [Int: ServerProcess] = [:]
@@ -38,7 +38,7 @@ struct QuorumRunner: Sendable {
     /// Runs the servers until the user wants them to end, or something fails. Returns when all processes have ended.
     func run() async throws {
         try Task.checkCancellation()
-        // In a task of its own, which nobody cancels: the processes are ended in order, whatever happens.
+        // Use an unstructured task that is never cancelled, so that the servers are always shut down in order.
         let work = Task { [self] in
             var runner = self
             return await runner.attend()
@@ -56,7 +56,7 @@ struct QuorumRunner: Sendable {
 
     // MARK: Events
 
-    /// - Returns: why it has failed, if it has.
+    /// Processes events until all servers have exited. Returns the reason for a failure, or `nil` on success.
     private mutating func attend() async -> String? {
         let ticker = context.console.errorsAreTerminal ? tick() : nil
         defer { ticker?.cancel() }
@@ -67,10 +67,10 @@ struct QuorumRunner: Sendable {
                 if case .finish(let failure) = action { return failure }
                 perform(action)
             }
-            // Starting may fail, which asks for more.
+            // A failed launch produces further actions, so perform those before waiting for an event.
             guard !machine.hasActions else { continue }
             showProgress()
-            // The stream has no end.
+            // The stream is never finished, so `next()` always returns an event.
             guard let event = await iterator.next() else { return nil }
             take(event)
         }
@@ -87,7 +87,7 @@ struct QuorumRunner: Sendable {
         case .reported(let id, let report): machine.reported(id, report)
         case .ended(let id, let status, let lastLines):
             processes[id] = nil
-            // They have been shown already.
+            // In verbose mode, the server's last lines have already been printed.
             machine.ended(id, status, lastLines: isVerbose ? [] : lastLines, now: now)
         case .delayPassed(let id): machine.delayPassed(id)
         case .graceOver(let stage): machine.graceOver(stage)
@@ -137,7 +137,7 @@ struct QuorumRunner: Sendable {
     private func post(_ event: Event, after milliseconds: Int64) {
         let post = post
         Task {
-            // Nobody cancels it.
+            // The sleep cannot throw, because this task is never cancelled.
             try? await Task.sleep(for: .milliseconds(milliseconds))
             post.yield(event)
         }
@@ -148,13 +148,13 @@ struct QuorumRunner: Sendable {
         return Task {
             while !Task.isCancelled {
                 post.yield(.tick)
-                // Cancelled, it ends.
+                // The sleep throws only on cancellation, which also ends the loop.
                 try? await Task.sleep(for: Self.tickInterval)
             }
         }
     }
 
-    // MARK: The line about the start
+    // MARK: Startup progress
 
     private mutating func showProgress() {
         guard context.console.errorsAreTerminal, let progress = machine.progress else { return erase() }

@@ -2,8 +2,8 @@ import ConclaveCore
 
 /// What a server process tells the `conclave quorum` that started it.
 ///
-/// Reports share the pipe of the server's output, so all of them arrive before its end. Each is one line. No line of the log
-/// begins with `@`.
+/// Reports use the same pipe as the server's log, so they all arrive before the end of its output. Each report is one
+/// line that begins with `@`, which no log line does.
 ///
 /// ```
 /// @ready ADDRESS
@@ -17,7 +17,7 @@ package enum ServerReport: Equatable, Sendable {
     /// A server writes reports if its environment has this variable.
     static let variable = "_CONCLAVE_REPORTS"
 
-    /// `nil` for any other output.
+    /// Parses a line of the server's output. Returns `nil` if the line is not a report.
     package init?(line: String) {
         let words = line.unicodeScalars.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
             .map { String($0) }
@@ -30,7 +30,7 @@ package enum ServerReport: Equatable, Sendable {
         }
     }
 
-    /// Without the newline.
+    /// The report as a line of text, without the trailing newline.
     package var line: String {
         switch self {
         case .ready(let address): "@ready \(address)"

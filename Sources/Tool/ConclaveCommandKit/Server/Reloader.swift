@@ -6,13 +6,13 @@ import ConclaveSystem
 struct Reloader: Sendable {
     private typealias Reading = (result: Result<LoadedConfiguration, any Error>, warnings: [String])
 
-    /// Keeps those that come during the start.
+    /// The SIGHUP signals. The stream buffers signals that arrive while the server is starting.
     let signals: AsyncStream<Signal>
-    /// `nil` if the command line has said everything.
+    /// The source to reload from, or `nil` if the whole configuration came from the command line.
     let source: ConfigurationSource?
     let started: LoadedConfiguration
 
-    /// Until the task is cancelled.
+    /// Reloads on each signal until the task is cancelled.
     func run(_ server: ZooKeeperServer, log: (ServerEvent) -> Void, notify: (String) -> Void) async {
         var reload = ConfigurationReload(started)
         for await _ in signals where !Task.isCancelled {
@@ -31,7 +31,7 @@ struct Reloader: Sendable {
         }
     }
 
-    /// On a thread of its own, since a disk may stand still.
+    /// Reads the configuration on a separate thread, because the disk may hang.
     private func read() async -> Reading {
         let reading = OneShot<Reading>()
         do {

@@ -9,10 +9,10 @@ struct ServerOutput: Sendable {
     let format: Format
     /// The least important level that is written.
     var level = EventLevel.info
-    /// `nil` for a standalone server, and until the configuration has been read.
+    /// The server's id. It is `nil` for a standalone server, and until the configuration has been read.
     var server: ServerID?
 
-    /// Makes what the rest of the tool writes to the error output a line of this log: those are its errors.
+    /// In JSON mode, formats everything else that the tool writes to standard error as an error event of this log.
     func captureErrors() {
         guard format == .json else { return }
         console.formatErrors { [server] in Self.json(ServerEvent(.error, $0), of: server) }
@@ -33,13 +33,14 @@ struct ServerOutput: Sendable {
             style.dim(DateText.precise(SystemClock.wallTime().milliseconds)) + " \(name): \(event.message)")
     }
 
-    /// About the configuration, before the start.
+    /// Prints a warning about the configuration before the server starts.
     func warn(_ sentence: String) {
         guard format == .text else { return record(ServerEvent(.warning, sentence)) }
         console.errorLine(console.errorStyle.yellow("warning: ") + sentence)
     }
 
-    /// On the standard output, which a container's log has too.
+    /// Prints a line to standard output. It uses the log's format, because a container's log includes both output
+    /// streams.
     func announce(_ sentence: String) {
         console.report(format == .text ? sentence : Self.json(ServerEvent(.info, sentence, .serving), of: server))
     }

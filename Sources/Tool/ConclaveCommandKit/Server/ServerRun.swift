@@ -2,13 +2,13 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 
-/// A server as a process, from its start to its end: what it tells its supervisor, and what signals do to it.
+/// Manages the lifecycle of a server process: it reports the server's state to its supervisor and handles signals.
 struct ServerRun: Sendable {
     private static let statusKinds: Set<ServerEvent.Kind> = [.looking, .leading, .following, .healing, .cannotHeal]
 
     private let context: ToolContext
     private let output: ServerOutput
-    /// To the `conclave quorum` that has started this process.
+    /// The output for reports to the `conclave quorum` that started this process, or `nil` if there is none.
     private let supervisor: Console?
     private let notifier: ServiceNotifier?
     private let notifierHasFailed = OneShot<Void>()
@@ -33,9 +33,10 @@ struct ServerRun: Sendable {
         return try await ZooKeeperServer.start(configuration)
     }
 
-    /// Returns when a signal has stopped the server: that is its regular end, and no failure.
+    /// Serves until a signal stops the server, which counts as a successful exit.
     func serve(_ server: ZooKeeperServer, reloading reloader: Reloader?) async throws {
-        // Not when it has a quorum: whoever starts the members one by one would wait for the first for ever.
+        // Report readiness before there is a quorum. A supervisor that starts the servers one by one would otherwise
+        // wait forever for the first.
         notify("READY=1")
         let announcement = Task {
             await server.untilServing()

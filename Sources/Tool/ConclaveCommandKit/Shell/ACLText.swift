@@ -23,20 +23,20 @@ package enum ACLText {
         return list
     }
 
-    /// As `getAcl` prints them: two lines for each entry.
+    /// Formats an ACL as `getAcl` prints it, with two lines for each entry.
     package static func lines(_ list: [ACL]) -> [String] {
         list.flatMap { ["'\($0.identity.scheme),'\($0.identity.id)", ": \($0.permissions.letters)"] }
     }
 
-    /// The same for a word of the command line.
+    /// Parses an ACL from a command-line argument, and reports mistakes as a usage error.
     static func parse(argument: String) throws(UsageError) -> [ACL] {
         do { return try parse(argument) } catch {
             throw UsageError("an ACL must look like SCHEME:ID:PERMISSIONS[,…], with permissions out of cdrwa")
         }
     }
 
-    /// The id of a certificate has commas and colons of its own: its entry goes on until permissions that are followed by
-    /// another scheme, and not by another part of a subject.
+    /// Splits an ACL into entries at commas. An `x509` id can itself contain commas and colons, so such an entry
+    /// continues until its permissions are followed by a new scheme instead of another part of the subject.
     private static func entries(_ text: String) -> [String] {
         var entries: [String] = []
         for piece in text.split(separator: ",", omittingEmptySubsequences: false) {

@@ -12,7 +12,7 @@ package struct QuotaText: Equatable, Sendable {
 
     package init() {}
 
-    /// Reads the text; what cannot be read counts as no limit.
+    /// Parses the stored text. A missing or malformed field means no limit.
     package init(_ text: String) {
         for piece in text.split(whereSeparator: { $0 == "," || $0 == ";" }) {
             let sides = piece.split(separator: "=")

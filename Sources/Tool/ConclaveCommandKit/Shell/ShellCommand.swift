@@ -1,10 +1,10 @@
 import ConclaveCore
 
-/// A command of the shell: its name and what it takes. The names, options and usage texts are those of the reference's shell.
+/// The name and syntax of a shell command. The names, options and usage texts match Apache ZooKeeper's `zkCli.sh`.
 package struct ShellCommand: Sendable {
     package let name: String
     package let usage: String
-    /// Options without a value, by their letter.
+    /// The letters of the options that take no value.
     package let flags: String
     /// Options with a value.
     package let valued: [String]
@@ -74,8 +74,8 @@ package struct ShellCommand: Sendable {
     /// Name and usage on one line.
     package var help: String { usage.isEmpty ? name : name + " " + usage }
 
-    /// Divides the words behind the name. Options may stand anywhere and be joined (`-sw`); `--` ends them; numbers such as
-    /// `-1` are arguments.
+    /// Parses the words after the command's name. Options may appear anywhere and may be combined (`-sw`), and `--`
+    /// ends them. Negative numbers such as `-1` are arguments.
     package func parse(_ words: some Collection<String>) throws(ShellError) -> ShellArguments {
         var result = ShellArguments()
         var rest = Array(words)[...]
@@ -103,7 +103,7 @@ package struct ShellCommand: Sendable {
     }
 }
 
-/// The words behind a command, divided.
+/// The parsed options and arguments of a shell command.
 package struct ShellArguments: Equatable, Sendable {
     fileprivate(set) var flags: Set<Character> = []
     fileprivate(set) var values: [String: String] = [:]
@@ -113,7 +113,7 @@ package struct ShellArguments: Equatable, Sendable {
 
     package func value(_ name: String) -> String? { values[name] }
 
-    /// The number behind `-v`, or `nil` for any version.
+    /// Returns the expected version given with `-v`, or `nil` if any version matches.
     package func version() throws(ShellError) -> Int32? {
         guard let text = values["v"] else { return nil }
         guard let version = Int32(text) else { throw ShellError("-v argument must be a number: \(text)") }

@@ -1,7 +1,7 @@
-/// What the Tab key means at a place in a line, and what becomes of the line.
+/// Tab completion for the interactive shell.
 package enum ShellCompletion {
     package enum Request: Equatable, Sendable {
-        /// These words are all that fit; nothing has to be asked.
+        /// The candidates are these words, so no request to a server is needed.
         case words([String], range: Range<Int>)
         /// The children of `parent` whose names begin with `prefix`, as full paths.
         case children(of: String, prefix: String, range: Range<Int>)
@@ -41,19 +41,19 @@ package enum ShellCompletion {
         return .children(of: parent.isEmpty ? "/" : String(parent), prefix: String(prefix), range: current.range)
     }
 
-    /// The full paths of the children that fit.
+    /// Returns the full paths of the children whose names start with `prefix`.
     package static func paths(_ names: [String], of parent: String, prefix: String) -> [String] {
         let base = parent == "/" ? "/" : parent + "/"
         return matching(names, prefix).map { base + $0 }
     }
 
-    /// What to put in the place of the word, and what to show where several words fit.
+    /// Returns the text that replaces the typed word, or the choices to display if the word cannot be extended.
     package static func outcome(_ candidates: [String], typed: String) -> (text: String?, choices: [String]) {
         guard let first = candidates.first else { return (nil, []) }
-        // Paths may go on below a node, everything else is a finished word.
+        // Append a space to a completed word, but not to a path, which the user may want to extend.
         if candidates.count == 1 { return (first.hasPrefix("/") ? ShellLine.quote(first) : first + " ", []) }
         var text = first
-        // Of a million names most share what the ones before them do.
+        // Compute the common prefix. Most names in a long list already start with it, so skip those cheaply.
         for candidate in candidates.dropFirst() where !candidate.hasPrefix(text) {
             text = String(zip(text, candidate).prefix { $0 == $1 }.map(\.0))
         }

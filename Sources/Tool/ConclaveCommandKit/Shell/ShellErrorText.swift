@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The sentences of the reference's shell, which scripts look for.
+/// The error messages of Apache ZooKeeper's `zkCli.sh`. Scripts match their exact wording.
 package enum ShellErrorText {
     package static func sentence(for error: ZooKeeperError, path fallback: String?) -> String {
         let path = error.path ?? fallback ?? ""

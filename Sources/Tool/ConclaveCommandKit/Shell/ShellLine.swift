@@ -1,15 +1,15 @@
-/// The words of a line as the shell of the reference divides it: at blanks; a word that begins with a quotation mark goes to
-/// the next one of its kind and may hold blanks. Marks within a word and backslashes stand for themselves, so that JSON can
-/// be written as it is.
+/// Splits a line into words as Apache ZooKeeper's `zkCli.sh` does. Whitespace separates words, but a word that starts
+/// with a quote extends to the matching quote. Backslashes and quotes inside a word are literal, so JSON needs no
+/// escaping.
 package enum ShellLine {
-    /// A mark that opens a word is not closed.
+    /// The error for a quoted word that lacks its closing quote.
     package struct OpenQuotation: Error, Equatable, Sendable {
         package let mark: Character
 
         package init(mark: Character) { self.mark = mark }
     }
 
-    /// A word with the place of its source text in the line, counted in characters, quotation marks included.
+    /// A word and its range in the line. The range is counted in characters and includes the quotes.
     package struct Word: Equatable, Sendable {
         package let text: String
         package let range: Range<Int>
@@ -27,7 +27,7 @@ package enum ShellLine {
         return words.map(\.text)
     }
 
-    /// The words; the last one may be open.
+    /// Splits a line into words. The last word may lack its closing quote.
     package static func words(of characters: [Character]) -> [Word] {
         var words: [Word] = []
         var index = 0
@@ -49,8 +49,8 @@ package enum ShellLine {
         return words
     }
 
-    /// A word as it must be written to be read back as one. Words with both kinds of marks and blanks cannot be written; they
-    /// come back as they are.
+    /// Quotes a word so that it is parsed as one word. A word that needs quoting but contains both kinds of quote
+    /// cannot be represented, and is returned unchanged.
     package static func quote(_ word: String) -> String {
         let needsQuotes =
             word.isEmpty || word.contains(where: \.isBlank) || word.first == "\"" || word.first == "'"
@@ -61,6 +61,6 @@ package enum ShellLine {
 }
 
 extension Character {
-    /// What Java's `\s` matches. A no-break space is a part of a word.
+    /// Whether Java's `\s` matches this character. A no-break space therefore does not separate words.
     fileprivate var isBlank: Bool { isASCII && isWhitespace }
 }

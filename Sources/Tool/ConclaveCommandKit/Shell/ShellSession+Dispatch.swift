@@ -37,7 +37,7 @@ extension ShellSession {
         }
     }
 
-    /// The path that stands at a place, checked.
+    /// Returns the positional argument at `index`, after validating it as a path.
     func path(_ arguments: ShellArguments, at index: Int = 0) throws(ShellError) -> String {
         let path = arguments.positional[index]
         if let sentence = ShellErrorText.sentence(forPath: path) { throw ShellError(sentence) }
@@ -48,7 +48,7 @@ extension ShellSession {
         for line in StatText.lines(stat) { console.line(line) }
     }
 
-    /// Writes a list on one line. A long one goes out in pieces, between which Ctrl-C is heard.
+    /// Prints a list on one line. A long list is written in chunks, so that Ctrl-C can interrupt it.
     func show(_ names: [String]) throws(CancellationError) {
         var piece = "["
         for (index, name) in names.enumerated() {
@@ -119,7 +119,7 @@ extension ShellSession {
         if arguments.has("s") { show(node.stat) }
     }
 
-    /// Version and client addresses of a configuration, as the reference joins them.
+    /// Returns the version and the client addresses of an ensemble configuration, formatted as in `zkCli.sh`.
     static func connectString(ofConfiguration text: String) -> String {
         var version = ""
         var hosts: [String] = []

@@ -14,7 +14,7 @@ extension ShellSession {
         }
         let mode = try mode(arguments, isSequential: isSequential, isEphemeral: isEphemeral, isContainer: isContainer)
         let path = arguments.positional[0]
-        // The server appends a number, so that a slash at the end is no end.
+        // A sequential path may end in a slash, because the server appends a number. Validate it with a digit appended.
         if let sentence = ShellErrorText.sentence(forPath: isSequential ? path + "1" : path) {
             throw ShellError(sentence)
         }
@@ -54,7 +54,7 @@ extension ShellSession {
     }
 
     func deleteAll(_ arguments: ShellArguments) async throws {
-        // The reference's default too.
+        // The default batch size is the same as in `zkCli.sh`.
         let text = arguments.value("b") ?? "1000"
         guard let batch = Int(text), batch > 0 else {
             throw ShellError("-b argument must be a positive number: \(text)")
@@ -178,7 +178,7 @@ extension ShellSession {
         }
         var pending = [path]
         while let next = pending.popLast() {
-            // Children first: the new list may forbid to read them.
+            // List the children before setting the ACL, because the new ACL may forbid listing them.
             let names = try await client.children(of: next).names
             pending.append(contentsOf: Self.paths(of: names, below: next).reversed())
             let stat = try await client.setACL(of: next, to: acl, version: version)

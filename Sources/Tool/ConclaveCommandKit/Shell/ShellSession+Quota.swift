@@ -42,7 +42,7 @@ extension ShellSession {
         try await client.ensurePath(folder)
         do {
             try await client.create(limitsPath, bytes)
-            // The server counts what is there when this node appears.
+            // Creating the stats node makes the server compute the subtree's current usage.
             try await client.create("\(folder)/\(QuotaText.statsName)", Array("count=0,bytes=0".utf8))
         } catch {
             guard error.code == .nodeExists else { throw error }
@@ -50,7 +50,7 @@ extension ShellSession {
         }
     }
 
-    /// A node has at most one quota above, at or below it.
+    /// Throws if an ancestor or a descendant of `path` has a quota, because quotas cannot be nested.
     private func checkNesting(of path: String, _ client: ZooKeeperClient) async throws {
         var ancestor = NodePath(path).parent
         while let above = ancestor, above != .root {
@@ -101,7 +101,7 @@ extension ShellSession {
         }
     }
 
-    /// Removes the nodes between a quota and `/zookeeper/quota` that are of no use any more.
+    /// Deletes `folder` and its ancestors below `/zookeeper/quota` for as long as they are empty.
     private func removeEmptyFolders(from folder: String, _ client: ZooKeeperClient) async throws {
         var next: NodePath? = NodePath(folder)
         while let path = next, path.text != QuotaText.root {

@@ -9,14 +9,14 @@ extension ShellSession {
         var children: ReadResult?
     }
 
-    /// How many nodes are read together.
+    /// The maximum number of nodes whose children are read in one request.
     private static let readAhead = 1_000
 
-    /// Depth first, parents before their children; nodes that go meanwhile are passed over.
+    /// Prints a subtree depth first, with parents before their children. Nodes that are deleted meanwhile are skipped.
     ///
-    /// The nodes that come next are read with one request, so that a long list takes a few round trips and not one for each.
+    /// Upcoming nodes are read in batches, so that a long list needs a few round trips instead of one for each node.
     func listSubtree(_ path: String, _ client: ZooKeeperClient) async throws {
-        // The next node last.
+        // This is a stack, with the next node to print at the end.
         var pending = [Pending(path: path)]
         while var next = pending.popLast() {
             if next.children == nil {
@@ -28,14 +28,14 @@ extension ShellSession {
             case .children(let names):
                 console.line(next.path)
                 pending += Self.paths(of: names, below: next.path).reversed().map { Pending(path: $0) }
-            // Somebody deleted it between its parent's listing and now.
+            // Skip a node that another client has deleted since its parent was listed.
             case .failed(let error): guard error.code == .noNode, next.path != path else { throw error }
             case .data, nil: throw ZooKeeperError(.protocolViolation, path: next.path)
             }
         }
     }
 
-    /// Reads the children of the last nodes, up to one whose are known.
+    /// Reads the children of the nodes at the top of the stack, stopping at the first node that has already been read.
     private func readChildren(of pending: inout [Pending], _ client: ZooKeeperClient) async throws {
         let first = pending.suffix(Self.readAhead).lastIndex { $0.children != nil }.map { $0 + 1 }
         let places = (first ?? max(0, pending.count - Self.readAhead))..<pending.count

@@ -1,41 +1,42 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What a shell knows between two commands: the connection, the watches, the history.
+/// The state that the shell keeps between commands: its connection, watches and history.
 package actor ShellSession {
-    /// What became of a command.
+    /// The result of a shell command.
     package enum Outcome: Equatable, Sendable {
         case status(Int32)
-        /// The shell is to end.
+        /// The user has asked to exit the shell.
         case quit
     }
 
     package nonisolated let console: Console
     private(set) var server: String
     private let options: ZooKeeperClient.Options
-    /// The list of a node that is created without one. With a digest alone it is open, as in `zkCli.sh`.
+    /// The ACL for a node that is created without one. If the only credential is a digest, the ACL is open, as in
+    /// `zkCli.sh`.
     var unnamedACL: [ACL] {
         let isKnown = options.tls != nil || options.credentials.contains { $0.scheme != "digest" && $0.scheme != "ip" }
         return isKnown || options.defaultACL != nil ? .clientDefault : .open
     }
     private(set) var client: ZooKeeperClient?
-    /// How the last session stands, in the words of the reference.
+    /// The state of the latest session, named as in `zkCli.sh`.
     package private(set) var state = "CLOSED"
     var printsWatches = true
     /// Every command so far, with the numbers that `history` shows and `redo` takes.
     private(set) var entered: [String] = []
     /// Tasks that wait for watches and for the state of the session.
     private var listeners: [Task<Void, Never>] = []
-    /// Shows text that no command has asked for.
+    /// Prints asynchronous output, such as watch events.
     private let report: @Sendable (String) -> Void
     private let stateChanged: @Sendable () -> Void
 
-    /// How many commands are remembered by number.
+    /// The maximum number of commands kept for `history` and `redo`.
     private static let historyLimit = 10_000
 
     /// - Parameters:
-    ///   - report: shows lines that arrive while no command runs, or beside one: watch events, changes of the session.
-    ///   - stateChanged: called when ``state`` has changed.
+    ///   - report: Prints watch events and session state changes, which can arrive at any time.
+    ///   - stateChanged: Called after ``state`` has changed.
     package init(
         server: String, options: ZooKeeperClient.Options, console: Console,
         report: @escaping @Sendable (String) -> Void, stateChanged: @escaping @Sendable () -> Void = {}
@@ -49,7 +50,7 @@ package actor ShellSession {
 
     // MARK: Connection
 
-    /// Opens a session, in the place of the one that there may be.
+    /// Opens a new session, after closing the current one if there is one.
     package func connect(to newServer: String? = nil) async throws(ZooKeeperError) {
         await close()
         if let newServer { server = newServer }
@@ -74,7 +75,7 @@ package actor ShellSession {
         change(state: "CLOSED")
     }
 
-    /// The prompt of the reference: host, state and the number of the next command.
+    /// The prompt in the format of `zkCli.sh`, with the host, the session state and the number of the next command.
     package var prompt: String { "[zk: \(server)(\(state)) \(entered.count)] " }
 
     private func follow(_ client: ZooKeeperClient) async {
@@ -115,7 +116,7 @@ package actor ShellSession {
 
     // MARK: Watches
 
-    /// The lines of the reference for an event.
+    /// Formats an event as `zkCli.sh` prints it.
     static func event(state: String, type: String, path: String?) -> String {
         "\nWATCHER::\n\nWatchedEvent state:\(state) type:\(type) path:\(path ?? "null")"
     }
@@ -124,7 +125,7 @@ package actor ShellSession {
     func listen(for watch: Watch) {
         listeners.append(
             Task { [weak self] in
-                // The end of the session is told by `follow(_:)`; a watch has nothing to add.
+                // The watch fails when the session ends, which `follow(_:)` already reports.
                 guard let event = try? await watch.fired() else { return }
                 await self?.show(event)
             })
@@ -137,7 +138,7 @@ package actor ShellSession {
                 do {
                     for try await event in watch { await self?.show(event) }
                 } catch {
-                    // As above.
+                    // The watch fails when the session ends, which `follow(_:)` already reports.
                 }
             })
     }
@@ -170,7 +171,7 @@ package actor ShellSession {
         return await execute(words)
     }
 
-    /// Runs a command that is divided into words, which are ``ByteText``.
+    /// Runs a command that is already split into words, each encoded as ``ByteText``.
     package func execute(_ words: [String]) async -> Outcome {
         guard let name = words.first else { return .status(ExitCode.success) }
         guard let command = ShellCommand.find(name) else {
@@ -221,16 +222,16 @@ package actor ShellSession {
         return await execute(line: entered[number])
     }
 
-    /// The client, or the reference's sentence when there is none.
+    /// Returns the client, or throws the same error as `zkCli.sh` if the shell is not connected.
     func connected() throws(ShellError) -> ZooKeeperClient {
         guard let client else { throw ShellError("Not connected") }
         return client
     }
 
-    /// The names of the children of a node, for completion; empty if they cannot be had.
+    /// Returns the names of a node's children for Tab completion, or an empty list if they cannot be read.
     package func childNames(of path: String) async -> [String] {
         guard let client, ShellErrorText.sentence(forPath: path) == nil else { return [] }
-        // Completion offers what it can get and is silent about the rest.
+        // Ignore errors, because Tab completion should not print messages.
         return (try? await client.children(of: path).names) ?? []
     }
 }

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A stat as the reference's shell prints it, one field per line.
+/// Formats a stat as Apache ZooKeeper's `zkCli.sh` prints it, with one field per line.
 package enum StatText {
     package static func lines(_ stat: Stat, date: (Int64) -> String = DateText.java) -> [String] {
         [

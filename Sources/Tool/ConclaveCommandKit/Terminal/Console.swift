@@ -2,30 +2,31 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Where the tool writes to: the two outputs of the process, or memory in tests.
+/// The tool's standard output and standard error, which tests replace with memory buffers.
 ///
-/// No command has to remember two rules, because they are kept here:
-/// - Text for a terminal or for the error output loses its control characters, except for those of ``style``.
-/// - The first error of the standard output becomes the ``failure`` of the command. Nothing is written after it.
+/// This class enforces two rules for all commands:
+/// - Control characters are neutralised in text for a terminal or for standard error, except for the sequences of
+///   ``style``.
+/// - The first write error on standard output becomes the command's ``failure``, and nothing more is written there.
 package final class Console: Sendable {
-    /// Takes text for one of the outputs.
+    /// The destination of one output stream.
     package protocol Sink: Sendable {
         func write(_ text: String) throws(SystemError)
-        /// Takes bytes that need not be text.
+        /// Writes bytes that need not be valid UTF-8.
         func write(_ bytes: [UInt8]) throws(SystemError)
-        /// Throws if what was written has turned out not to be stored.
+        /// Throws if an earlier write has failed with a delayed error.
         func check() throws(SystemError)
     }
 
-    /// How to emphasise on the standard output and on the error output.
+    /// The text style for standard output. ``errorStyle`` is the style for standard error.
     package let style: Style
     package var errorStyle: Style { errorForm.withLock { $0.style } }
-    /// Whether a person reads the standard output, and the error output.
+    /// Whether standard output is a terminal. ``errorsAreTerminal`` says the same of standard error.
     package let isTerminal: Bool
     package let errorsAreTerminal: Bool
-    /// Columns of the terminal; 100 where there is none.
+    /// The terminal's width in columns, or 100 if there is no terminal.
     package let width: Int
-    /// Why the standard output is incomplete.
+    /// The first error that occurred while writing to standard output.
     let failure = OneShot<Errno>()
 
     private let output: any Sink
@@ -35,7 +36,8 @@ package final class Console: Sendable {
     private let lostReport = OneShot<Void>()
     private let writes = Mutex((begun: 0, ended: 0))
 
-    /// - Parameter readerLeft: may end the process, when a line finds the pipe broken: `conclave … | head`.
+    /// - Parameter readerLeft: Called when a write finds the pipe broken, as in `conclave … | head`. It may exit the
+    ///   process.
     package init(
         output: any Sink, errors: any Sink, isTerminal: Bool = false, errorsAreTerminal: Bool = false,
         colours: Bool = false, width: Int = 100, readerLeft: @escaping @Sendable () -> Void = {}
@@ -57,30 +59,31 @@ package final class Console: Sendable {
 
     package func write(_ text: String) { print(Array(shown(text).utf8)) }
 
-    /// Writes a value that users have stored: byte by byte, so that files and commands get what was put in. On a
-    /// terminal as a line.
-    /// - Parameter isLine: whether it is one of several, each of which ends with a newline.
+    /// Writes a user's stored value. Files and pipes get the exact bytes, and a terminal gets a line of text.
+    ///
+    /// - Parameter isLine: Whether to append a newline, which separates several values.
     package func value(_ bytes: [UInt8], isLine: Bool = false) { print(shown(bytes, isLine: isLine)) }
 
-    /// The same for a value that is removed or acknowledged afterwards: returns only if all of it has been taken.
+    /// Writes a value like ``value(_:isLine:)``, but throws unless all of it was written. Use this before removing or
+    /// acknowledging the value.
     package func deliver(_ bytes: [UInt8], isLine: Bool) throws(ToolFailure) {
         if failure.value == nil, let errno = send(shown(bytes, isLine: isLine), isChecked: true) { failure.fire(errno) }
         if let errno = failure.value { throw ToolFailure(Self.sentence(errno)) }
     }
 
-    /// Writes a line of a command that serves, and that goes on serving if nobody gets the line.
+    /// Writes a status line for a long-running command. A failed write is reported once and does not stop the command.
     package func report(_ text: String) {
         guard let errno = send(Array(shown(text + "\n").utf8)), lostReport.fire(()) else { return }
         errorLine("\(Tool.name): \(Self.sentence(errno)); going on")
     }
 
-    /// Writes sequences that move the cursor. Text of others in them must have passed ``shown(_:)``.
+    /// Writes raw terminal escape sequences. Any untrusted text in them must first go through ``shown(_:)``.
     package func draw(_ sequences: String) { print(Array(sequences.utf8)) }
 
-    /// Text as the standard output gets it.
+    /// Returns `text` as it would be written to standard output, which means sanitised if that is a terminal.
     package func shown(_ text: String) -> String { isTerminal ? Style.unsealed(text) : text }
 
-    /// At the end: whether everything was written.
+    /// Returns whether all output was written successfully. Call this when the command has finished.
     func isComplete() -> Bool {
         if failure.value == nil, lostReport.value == nil, writes.withLock({ $0.begun > 0 }),
             let errno = send([], isChecked: true)
@@ -90,7 +93,8 @@ package final class Console: Sendable {
         return failure.value == nil && lostReport.value == nil
     }
 
-    /// Stays the same number for as long as a write waits for its reader; `nil` if none does.
+    /// A number that identifies the write in progress and stays the same while that write is blocked. It is `nil` if no
+    /// write is in progress.
     var blockedWrite: Int? { writes.withLock { $0.begun > $0.ended ? $0.ended : nil } }
 
     static func sentence(_ errno: Errno) -> String { "cannot write to the standard output: \(errno)" }
@@ -99,12 +103,12 @@ package final class Console: Sendable {
 
     package func errorLine(_ text: String) { formattedErrorLine(errorForm.withLock { $0.format }?(text) ?? text) }
 
-    /// From now on a program reads the error output: each line goes through `format`, and has no colours.
+    /// Makes standard error machine-readable. Every later line goes through `format` and has no colours.
     func formatErrors(_ format: @escaping @Sendable (String) -> String) {
         errorForm.withLock { $0 = (Style(isOn: false, isSealed: true), format) }
     }
 
-    /// Writes a line that has that format already.
+    /// Writes a line to standard error without applying the format set by ``formatErrors(_:)``.
     func formattedErrorLine(_ text: String) { tell(Style.unsealed(text) + "\n") }
 
     /// Replaces the last line on a terminal, to show progress; erases it with an empty text.
@@ -112,7 +116,7 @@ package final class Console: Sendable {
         tell("\r\u{1B}[K" + Style.unsealed(text, keepsLines: false))
     }
 
-    /// Nothing can be told about its failures, for this is the way to tell them.
+    /// Writes to standard error. Failures are ignored, because there is nowhere left to report them.
     private func tell(_ text: String) { try? errors.write(text) }
 
     // MARK: Writing

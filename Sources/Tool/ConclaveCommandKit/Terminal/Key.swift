@@ -20,7 +20,7 @@ package enum Key: Equatable, Sendable {
 /// ```
 package struct KeyDecoder: Sendable {
     private var pending: [UInt8] = []
-    /// A longer sequence is no key; it is dropped.
+    /// The maximum length of an escape sequence. A longer sequence is decoded as an unknown key.
     private static let sequenceLimit = 32
 
     package init() {}

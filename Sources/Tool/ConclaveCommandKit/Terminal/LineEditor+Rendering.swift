@@ -1,7 +1,7 @@
 import ConclaveCore
 
 extension LineEditor {
-    /// What stands before the line, with its width in columns (escape sequences take none).
+    /// The prompt's text and its width in columns, which does not count escape sequences.
     package struct Prompt: Equatable, Sendable {
         package let text: String
         package let columns: Int
@@ -12,7 +12,7 @@ extension LineEditor {
         }
     }
 
-    /// The characters that draw the line on the row of the cursor and put the cursor where it belongs.
+    /// Returns the terminal output that redraws the line on the current row and positions the cursor.
     ///
     /// A line that is too long for the row is shown in part, around the cursor.
     package func drawing(prompt: Prompt, width: Int) -> String {
@@ -29,7 +29,7 @@ extension LineEditor {
         let widths = characters.map(TextWidth.columns)
         var start = cursor
         var before = 0
-        // A third of the room stays free behind the cursor where text follows.
+        // Reserve up to a third of the width for the text after the cursor.
         let reserve = widths[cursor...].reduce(0, +) > room / 3 ? room / 3 : widths[cursor...].reduce(0, +)
         while start > 0, before + widths[start - 1] <= room - reserve {
             start -= 1

@@ -1,4 +1,4 @@
-/// One line being edited: keys go in, what the screen must do comes out.
+/// The state of a line that is being edited. It takes keys and returns the effect that each has on the screen.
 ///
 /// Emacs keys: ctrl-a/e (home, end), ctrl-b/f (left, right), ctrl-p/n (history), ctrl-d (delete; end of input on an empty
 /// line), ctrl-h, ctrl-k/u/w (cut to the end, to the start, the word before), ctrl-y (insert what was cut), ctrl-t (swap),
@@ -16,12 +16,12 @@ package struct LineEditor: Equatable, Sendable {
     }
 
     package private(set) var characters: [Character] = []
-    /// Where the next character goes; 0 to the number of characters.
+    /// The insertion point, from 0 to the number of characters.
     package private(set) var cursor = 0
     package var history: LineHistory
     private var cut = ""
 
-    /// The longest line; more is refused with a bell.
+    /// The maximum line length in characters. Further input is rejected with the terminal bell.
     package static let limit = 65_536
 
     package init(history: LineHistory = LineHistory()) { self.history = history }
@@ -59,7 +59,7 @@ package struct LineEditor: Equatable, Sendable {
         }
     }
 
-    /// Puts text in the place of some characters; the cursor goes behind it.
+    /// Replaces a range of characters with `text`, and moves the cursor to the end of the new text.
     package mutating func replace(_ range: Range<Int>, with text: String) {
         let range = range.clamped(to: 0..<characters.count)
         characters.replaceSubrange(range, with: Array(text))
@@ -137,7 +137,7 @@ package struct LineEditor: Equatable, Sendable {
         return index
     }
 
-    /// The start of the word before the cursor where only blanks divide words.
+    /// The start of the whitespace-delimited word before the cursor.
     private var blankWordStart: Int {
         var index = cursor
         while index > 0, characters[index - 1].isWhitespace { index -= 1 }

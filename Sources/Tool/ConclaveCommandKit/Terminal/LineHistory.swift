@@ -1,9 +1,9 @@
-/// The lines entered so far, and the place where the user is leafing through them.
+/// The lines entered so far, and the user's position while browsing through them.
 package struct LineHistory: Equatable, Sendable {
     package private(set) var lines: [String]
-    /// The line shown at the moment; `lines.count` is the new one.
+    /// The index of the line that is shown. `lines.count` means the new line that is being typed.
     private var position: Int
-    /// What had been typed before the user began to leaf.
+    /// The unfinished line that the user had typed before starting to browse.
     private var draft = ""
 
     /// How many lines are kept.
@@ -14,8 +14,7 @@ package struct LineHistory: Equatable, Sendable {
         position = self.lines.count
     }
 
-    /// Takes a line that was entered; empty ones and repetitions of the last are left out.
-    /// - Returns: whether it was taken.
+    /// Appends an entered line, unless it is blank or repeats the previous line. Returns whether it was appended.
     @discardableResult
     package mutating func add(_ line: String) -> Bool {
         defer { position = lines.count }
@@ -25,7 +24,7 @@ package struct LineHistory: Equatable, Sendable {
         return true
     }
 
-    /// The line before the one shown, or `nil` at the first.
+    /// Moves to the previous line and returns it, or returns `nil` at the oldest line.
     package mutating func earlier(than shown: String) -> String? {
         guard position > 0 else { return nil }
         if position == lines.count { draft = shown }
@@ -33,7 +32,7 @@ package struct LineHistory: Equatable, Sendable {
         return lines[position]
     }
 
-    /// The line after the one shown, or `nil` at the new one.
+    /// Moves to the next line and returns it, or returns `nil` if the new, unfinished line is already shown.
     package mutating func later() -> String? {
         guard position < lines.count else { return nil }
         position += 1

@@ -1,7 +1,7 @@
 import ConclaveArguments
 
-/// Cuts input into lines, as Unix and Windows save them: with LF or CRLF, in UTF-8 with or without a byte order mark, or in
-/// UTF-16 with one. Lines are ``ByteText``, so other encodings pass unchanged.
+/// Splits input into lines that end in LF or CRLF. It accepts UTF-8 with or without a byte order mark, and UTF-16 with
+/// a byte order mark. Lines are returned as ``ByteText``, so other encodings pass through unchanged.
 package struct LineSplitter: Sendable {
     private enum Encoding {
         case bytes
@@ -10,20 +10,21 @@ package struct LineSplitter: Sendable {
         var width: Int { if case .bytes = self { 1 } else { 2 } }
     }
 
-    /// `nil` until the first bytes have told.
+    /// The input's encoding, or `nil` until enough bytes have arrived to detect it.
     private var encoding: Encoding?
     private var pending: [UInt8] = []
-    /// So many of them contain no end of a line.
+    /// The number of bytes at the start of `pending` that are known to contain no newline.
     private var searched = 0
-    /// `false` once there was a line that is not the UTF-16 that was announced.
+    /// Becomes `false` if input with a UTF-16 byte order mark contains a line that is not valid UTF-16.
     package private(set) var isSound = true
 
     package init() {}
 
-    /// The bytes of the line that has not ended yet.
+    /// The number of buffered bytes in the incomplete last line.
     package var pendingCount: Int { pending.count }
 
-    /// The lines that a piece completes; at the end (`nil`) what is left over.
+    /// Appends a chunk and returns the lines that it completes. Pass `nil` at the end of the input to get an
+    /// unterminated last line.
     package mutating func take(_ piece: [UInt8]?) -> [String] {
         pending += piece ?? []
         if encoding == nil, piece != nil, pending.count < 2, pending.first ?? 0xFF >= 0xFE { return [] }
@@ -62,11 +63,11 @@ package struct LineSplitter: Sendable {
         if case .utf16 = encoding {
             let units = stride(from: range.lowerBound, to: range.upperBound - 1, by: 2).map { unit(at: $0, encoding) }
             let text = String(validating: units, as: UTF16.self)
-            // UTF-32 begins with the same mark, and shows by its zeros.
+            // Reject zero code units too. They indicate UTF-32, whose byte order mark starts with the same bytes.
             if text == nil || !range.count.isMultiple(of: 2) || units.contains(0) { isSound = false }
             bytes = ArraySlice((text ?? "").utf8)
         }
-        // In any line: files may have been joined.
+        // Strip a byte order mark from every line, because the input may be several concatenated files.
         if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { bytes.removeFirst(3) }
         while bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
         return ByteText.text(bytes)

@@ -1,6 +1,6 @@
 import ConclaveSystem
 
-/// Writes to a descriptor of the process, unbuffered: a line is there when it has been written.
+/// Writes to a file descriptor without buffering, so that each line is visible to its reader immediately.
 package struct DescriptorSink: Console.Sink {
     private let descriptor: FileDescriptor
 

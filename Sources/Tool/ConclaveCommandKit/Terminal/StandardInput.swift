@@ -2,7 +2,8 @@ import ConclaveArguments
 import ConclaveCore
 import ConclaveSystem
 
-/// The standard input, as `cat` reads it: an error is not its end, and a pipe that does not block is waited for.
+/// Reads standard input as `cat` does. A read error is not mistaken for the end of the input, and reads wait for data
+/// even on a non-blocking pipe.
 ///
 /// Every call throws a ``ToolFailure`` if the input cannot be read, and ends when its task is cancelled.
 enum StandardInput {
@@ -12,7 +13,8 @@ enum StandardInput {
     static func next() async throws -> [UInt8]? {
         let result = OneShot<Result<[UInt8], SystemError>>()
         do throws(SystemError) {
-            // A blocked read cannot be taken back: its thread ends with the process.
+            // A blocking read cannot be cancelled, so it gets its own thread, which may stay blocked until the process
+            // exits.
             _ = try ThreadHandle(name: "input") {
                 result.fire(
                     Result { () throws(SystemError) in try FileDescriptor.standardInput.readSome(upTo: pieceBytes) })
@@ -26,7 +28,7 @@ enum StandardInput {
         }
     }
 
-    /// All of it.
+    /// Reads the whole input.
     static func whole() async throws -> [UInt8] {
         var bytes: [UInt8] = []
         while let piece = try await next() {
@@ -36,15 +38,15 @@ enum StandardInput {
         return bytes
     }
 
-    /// All of it, as lines; see ``LineSplitter``.
+    /// Reads the whole input and splits it with ``LineSplitter``.
     static func allLines() async throws -> [String] {
         var splitter = LineSplitter()
         return try lines(of: try await whole(), &splitter) + lines(of: nil, &splitter)
     }
 
-    /// Hands over one line after the other, and reads no further ahead than one piece.
+    /// Calls `body` for each line, reading at most one chunk ahead.
     ///
-    /// - Parameter body: returns whether it wants more.
+    /// - Parameter body: Returns whether to continue.
     static func forEachLine(_ body: (String) async throws -> Bool) async throws {
         var splitter = LineSplitter()
         while true {
@@ -76,7 +78,7 @@ enum StandardInput {
 }
 
 extension Arguments {
-    /// A value: the bytes of an argument, or the standard input if that is `-` or missing.
+    /// Returns the bytes of a positional argument, or the whole standard input if the argument is `-` or missing.
     func value(at index: Int) async throws -> [UInt8] {
         index < positional.count && positional[index] != "-" ? bytes(at: index) : try await StandardInput.whole()
     }

@@ -1,20 +1,23 @@
 import ConclaveCore
 
-/// Emphasis and colours, or none.
+/// Adds ANSI emphasis and colours to text, or leaves the text unchanged if styling is off.
 package struct Style: Equatable, Sendable {
     package let isOn: Bool
     private let opening: String
 
-    /// A number that nobody else knows tells the own sequences from those in the text of others.
+    /// The start of a "sealed" escape sequence. Its secret random number distinguishes the tool's own sequences from
+    /// sequences in untrusted text.
     private static let sealedOpening = "\u{1B}[\(UInt64.random(in: .min ... .max)):"
 
-    /// - Parameter isSealed: whether its texts pass ``unsealed(_:keepsLines:)`` before they are written.
+    /// - Parameter isSealed: Whether to mark the escape sequences as the tool's own. The styled text must then go
+    ///   through ``unsealed(_:keepsLines:)`` before it is written.
     package init(isOn: Bool, isSealed: Bool = false) {
         self.isOn = isOn
         opening = isSealed ? Self.sealedOpening : "\u{1B}["
     }
 
-    /// A text for a terminal: with the sequences of sealed styles, and without any other control characters.
+    /// Prepares text for a terminal. Sealed sequences become real escape sequences, and all other control characters
+    /// are replaced with visible text.
     static func unsealed(_ text: String, keepsLines: Bool = true) -> String {
         let seal = Array(sealedOpening.utf8.dropFirst())
         let pieces = text.utf8.split(separator: 0x1B, omittingEmptySubsequences: false)

@@ -1,6 +1,6 @@
 /// How many columns text takes on a terminal.
 package enum TextWidth {
-    /// The sum over the characters; escape sequences for colours take none.
+    /// Returns the total width of the characters, not counting colour escape sequences.
     package static func columns(_ text: some StringProtocol) -> Int {
         var sum = 0
         var isInSequence = false

@@ -52,7 +52,7 @@ package enum ConnectionOptions {
         let credentials = (context.environment["CONCLAVE_AUTH"].map { [$0] } ?? []) + arguments.texts(auth)
         for text in credentials {
             guard let colon = text.firstIndex(of: ":") else {
-                // The value may be a password that somebody typed without its scheme.
+                // The error does not quote the value, which may be a password that was typed without its scheme.
                 throw UsageError("\(auth.name) must look like SCHEME:CREDENTIAL")
             }
             let secret = Array(text[text.index(after: colon)...].utf8)
@@ -66,7 +66,8 @@ package enum ConnectionOptions {
         return options
     }
 
-    /// A variable that is set and empty asks for TLS too, and fails: a slip in a script must not switch it off.
+    /// Returns the TLS settings, or `nil` for plaintext. A variable that is set but empty still enables TLS and then
+    /// fails, so that a mistake in a script cannot silently disable TLS.
     private static func tls(_ arguments: Arguments, _ context: ToolContext) -> ZooKeeperClient.TLS? {
         let variable = { (name: String) in context.environment["CONCLAVE_TLS_" + name] }
         let authorities = arguments.text(tlsAuthorities) ?? variable("CA")
@@ -78,9 +79,9 @@ package enum ConnectionOptions {
             password: variable("PASSWORD"), trustPassword: variable("CA_PASSWORD"))
     }
 
-    /// Connects, runs the body and closes the session, whatever happens.
-    /// - Parameter limit: how long the command may wait in all, to connect included; `nil` and zero leave that to the
-    ///   options.
+    /// Connects, runs `body`, and always closes the session.
+    ///
+    /// - Parameter limit: The command's total timeout, which also caps the connect timeout unless it is `nil` or zero.
     package static func withClient<R: Sendable>(
         _ arguments: Arguments, _ context: ToolContext, within limit: Duration? = nil,
         _ body: (ZooKeeperClient) async throws -> R
@@ -90,11 +91,11 @@ package enum ConnectionOptions {
         return try await withZooKeeperClient(connectedTo: servers(arguments, context), options: options, body)
     }
 
-    /// Runs the body with one session after the other, for commands that promise to go on after any outage.
+    /// Runs `body`, and runs it again with a new session after each outage.
     ///
     /// - Parameters:
-    ///   - isPatient: whether to wait for the first session too. Otherwise a mistyped server ends the command.
-    ///   - body: returns `nil` to be run again. What it throws ends the command, unless it tells of a lost session or hold.
+    ///   - isPatient: Whether to retry the first connection too. If not, a mistyped server address fails the command.
+    ///   - body: Returns `nil` to be run again. An error ends the command, unless it reports a lost session or hold.
     static func withSessions<R: Sendable>(
         _ arguments: Arguments, _ context: ToolContext, isPatient: Bool = false,
         _ body: (ZooKeeperClient) async throws -> R?
@@ -114,7 +115,7 @@ package enum ConnectionOptions {
                 context.console.errorLine("\(Tool.name): \(error.message); resuming when a server is reachable")
             }
             isAway = true
-            // Each attempt tries all servers for some seconds by itself.
+            // A short, fixed backoff is enough, because each attempt already spends several seconds trying all servers.
             return .seconds(1)
         }
     }

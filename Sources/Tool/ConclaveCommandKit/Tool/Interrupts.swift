@@ -1,17 +1,18 @@
 import Synchronization
 
-/// What happens when the process is asked to end.
+/// Handles the signals that ask the process to exit.
 ///
-/// The first request cancels the running command, which cleans up; the second ends the process on the spot. A command
-/// may take requests itself, for instance to pass them on to a process that it started.
+/// The first signal cancels the running command, which then cleans up. A second signal ends the process immediately. A
+/// command may install its own handler instead, for example to forward signals to a child process.
 package final class Interrupts: Sendable {
-    /// Takes a signal, and whether it came from a key of the terminal, which sends it to everybody in its foreground.
+    /// Receives a signal. `isKey` is true if it came from the keyboard, in which case the terminal has sent it to the
+    /// whole foreground process group.
     package typealias Handler = @Sendable (_ signal: Int32, _ isKey: Bool) -> Void
 
     private struct State {
-        /// The signal that asked first.
+        /// The first signal that arrived while no handler was installed.
         var received: Int32?
-        /// The signal that a handler has got last.
+        /// The last signal that was passed to a handler.
         var handled: Int32?
         var cancel: (@Sendable () -> Void)?
         var handler: Handler?
@@ -26,16 +27,16 @@ package final class Interrupts: Sendable {
     /// The signal that asked the command to end, if one did.
     package var received: Int32? { state.withLock(\.received) }
 
-    /// The signal that a handler has got last: whoever runs one command after the other begins no more.
+    /// The last signal that was passed to a handler. A loop that runs one job after another must stop once this is set.
     package var handled: Int32? { state.withLock(\.handled) }
 
-    /// The signal that came last, whoever took it.
+    /// The last signal passed to a handler, or else the signal that cancelled the command.
     package var last: Int32? { state.withLock { $0.handled ?? $0.received } }
 
-    /// Ends the process on the spot, without cleaning up: what it holds is freed when its session ends.
+    /// Ends the process immediately without cleanup. Its locks are released only when its session expires.
     package func endNow(by signal: Int32) { end(signal) }
 
-    /// Takes a signal. Called on any thread.
+    /// Processes an incoming signal. This may be called on any thread.
     package func deliver(_ signal: Int32, isKey: Bool = false) {
         enum Step {
             case handle(Handler)
@@ -58,7 +59,8 @@ package final class Interrupts: Sendable {
         }
     }
 
-    /// Says how the running command is cancelled; at once if a signal has come already.
+    /// Registers the closure that cancels the running command, and calls it immediately if a signal has already
+    /// arrived.
     package func cancelling(with cancel: @escaping @Sendable () -> Void) {
         let isLate = state.withLock { state in
             state.cancel = cancel
@@ -67,14 +69,14 @@ package final class Interrupts: Sendable {
         if isLate { cancel() }
     }
 
-    /// Hands signals to a handler while the body runs, and the one that came before it as well.
+    /// Passes signals to `handler` while `body` runs. A signal that arrived earlier is passed on first.
     package func handled<R>(
         by handler: @escaping @Sendable (Int32) -> Void, during body: () async throws -> R
     ) async rethrows -> R {
         try await handled(by: { signal, _ in handler(signal) }, during: body)
     }
 
-    /// The same, for who wants to know where a signal comes from.
+    /// Passes signals to `handler` while `body` runs, and also tells it whether each signal came from the keyboard.
     package func handled<R>(
         by handler: @escaping Handler, during body: () async throws -> R
     ) async rethrows -> R {
@@ -82,7 +84,8 @@ package final class Interrupts: Sendable {
             state.handler = handler
             return state.received
         }
-        // The key was pressed before there was anything to hear it.
+        // Never mark an early signal as a keyboard signal, because no child process existed yet to receive it from the
+        // terminal.
         if let early { handler(early, false) }
         defer { state.withLock { $0.handler = nil } }
         return try await body()

@@ -2,7 +2,7 @@ import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 
-/// The client of a command that serves until it is ended: it outlives outages, and tells of them on the error output.
+/// The client for a long-running command. It reconnects after outages and reports them on standard error.
 struct ServiceClient: ClientInstruments {
     static let quiet = OptionSpecification("--quiet", help: "report only what goes wrong")
 
@@ -14,7 +14,8 @@ struct ServiceClient: ClientInstruments {
         self.context = context
     }
 
-    /// The first session has to come to be in the usual time: who has mistyped a server wants to know it.
+    /// Connects and runs `body`. The first connection must succeed within the connect timeout, so that a mistyped
+    /// server address is reported.
     func run(_ body: (EnsembleClient) async throws -> Void) async throws {
         var options = try ConnectionOptions.options(arguments, context)
         options.instruments = self

@@ -2,7 +2,7 @@ import ConclaveArguments
 import ConclaveCore
 import ConclaveSystem
 
-/// The tool: finds the command, runs it and turns what it throws into a sentence and an exit status.
+/// Finds and runs the requested command, and turns its errors into a message and an exit status.
 package struct Tool: Sendable {
     package static let name = "conclave"
     package static let version = Release.version
@@ -45,7 +45,8 @@ package struct Tool: Sendable {
         return (words[place], await run(command, Array(words[..<place] + words[(place + 1)...])))
     }
 
-    /// The first name of a command before which there are only its own options: `conclave -s HOST config get /a`.
+    /// Returns the index of the first command name that is preceded only by that command's options, as in `conclave -s
+    /// HOST config get /a`.
     private func placeOfCommand(in words: [String]) -> Int? {
         guard ArgumentParser.isOption(words[0]) else { return 0 }
         var withMistake: Int?
@@ -86,16 +87,16 @@ package struct Tool: Sendable {
         } catch {
             if let status = interruptedStatus { return status }
             let failure = Self.failure(error)
-            // What follows from a failed output is not told beside it.
+            // If standard output has failed, this error is only a consequence, so report just the output failure.
             if context.console.failure.value == nil { complain(name, failure.message) }
             return failure.status
         }
     }
 
-    /// A command that was asked to end reports that, whatever it returned or threw on its way out.
+    /// The exit status for a command that was cancelled by a signal. It overrides the command's own result or error.
     private var interruptedStatus: Int32? { context.interrupts.received.map(ExitCode.signal) }
 
-    /// The sentence and the status for an error.
+    /// Returns the message and the exit status for an error.
     static func failure(_ error: any Error) -> ToolFailure {
         switch error {
         case let failure as ToolFailure: return failure

@@ -5,12 +5,11 @@ import ConclaveCore
 package protocol ToolCommand: SendableMetatype {
     static var specification: CommandSpecification { get }
 
-    /// Called before the command line is parsed, so also before a mistake in it is told.
+    /// Called before the command line is parsed, and therefore before any usage error is printed.
     static func prepare(_ words: [String], _ context: ToolContext)
 
-    /// Does what the command is for.
-    ///
-    /// - Returns: the exit status. Cancelled when the process is asked to end; then it cleans up and returns or throws.
+    /// Runs the command and returns its exit status. The task is cancelled when the process is asked to exit, and the
+    /// command must then clean up and return or throw.
     static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32
 }
 
@@ -18,12 +17,13 @@ extension ToolCommand {
     package static func prepare(_ words: [String], _ context: ToolContext) {}
 }
 
-/// What commands get from the process.
+/// The process's output streams, environment and signals, as passed to a command.
 package struct ToolContext: Sendable {
     package let console: Console
     package let environment: [String: String]
     package let interrupts: Interrupts
-    /// The path of this program, for starting itself; `nil` where that makes no sense.
+    /// The path of the `conclave` executable, used to start helper processes. It is `nil` if there is none, as in
+    /// tests.
     package let executable: String?
 
     package init(
@@ -36,7 +36,7 @@ package struct ToolContext: Sendable {
         self.executable = executable
     }
 
-    /// The same for a command that is run with other variables, and perhaps hears of signals through somebody else.
+    /// Returns a copy with a different environment and, optionally, a different source of signals.
     func with(environment: [String: String], interrupts: Interrupts? = nil) -> ToolContext {
         ToolContext(
             console: console, environment: environment, interrupts: interrupts ?? self.interrupts,
@@ -60,7 +60,7 @@ package enum ExitCode {
     package static let notExecutable: Int32 = 126
     package static let commandNotFound: Int32 = 127
 
-    /// What they mean for every command, for the help.
+    /// The general meaning of each exit status, as shown in the help.
     package static let meanings: [(status: String, meaning: String)] = [
         ("\(success)", "done"), ("\(failed)", "failed; the reason is on the standard error output"),
         ("\(usage)", "wrong command line"),
@@ -81,7 +81,7 @@ package enum ExitCode {
         ("any other", "the status of COMMAND"),
     ]
 
-    /// Ended by a signal, as shells count.
+    /// Returns the exit status that shells report for a process killed by this signal.
     package static func signal(_ number: Int32) -> Int32 { 128 + number }
 }
 
@@ -90,7 +90,8 @@ package struct ToolFailure: Error, Sendable {
     /// One sentence without a full stop.
     package let message: String
     package let status: Int32
-    /// Whether somebody else has what was wanted: no failure where several try the same, see `--quiet` and `--busy-status`.
+    /// Whether the command failed only because another client holds the resource. That is normal when several hosts try
+    /// the same job, so `--quiet` and `--busy-status` apply to it.
     package let isBusy: Bool
 
     package init(_ message: String, status: Int32 = ExitCode.failed, isBusy: Bool = false) {

@@ -2,26 +2,29 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 
-/// Says for whom one is waiting: on a terminal in a line that changes, in a log with a new line now and then.
+/// Reports what a command is waiting for. A terminal gets a status line that updates in place, and a log gets an
+/// occasional new line.
 package struct WaitingLine: Sendable {
     let console: Console
     let path: String
-    /// Whose place in the queue is told.
+    /// The session whose position in the queue is reported.
     let session: SessionID
     let isQuiet: Bool
-    /// Whether waiting is worth a line where no person looks on. It is not where waiting is all that there is to do.
+    /// Whether to report the wait when standard error is not a terminal. This is off for commands whose normal state is
+    /// waiting.
     var isLogged = false
 
-    /// Waits shorter than this are not worth a word on a terminal.
+    /// Waits shorter than this are not shown on a terminal.
     private static let delay = Duration.milliseconds(300)
     private static let interval = Duration.seconds(1)
-    /// When a log gets its first line. Each next pause is twice as long, so that a month makes eighteen lines.
+    /// The delay before the first log line. The delay doubles after each line, so a month of waiting produces 18 lines.
     private static let firstPause = Duration.seconds(10)
-    /// How long to ask who is in the way.
+    /// The timeout for asking the server about the current holder.
     private static let patience = Duration.seconds(2)
 
-    /// Runs the body and shows the line while it takes.
-    /// - Parameter contenders: who holds and who waits, in order.
+    /// Runs `body`, and reports the current holder while it runs.
+    ///
+    /// - Parameter contenders: Lists the holders and waiters in queue order.
     func during<R: Sendable>(
         _ body: @escaping @Sendable () async throws -> R,
         contenders: @escaping @Sendable () async throws -> [Contender]
@@ -29,8 +32,9 @@ package struct WaitingLine: Sendable {
         try await during(body) { Self.text(path, try await contenders(), session: session) }
     }
 
-    /// Runs the body and shows the line while it takes.
-    /// - Parameter text: what the line says, asked for each time.
+    /// Runs `body`, and shows a status message while it runs.
+    ///
+    /// - Parameter text: Returns the message. It is called for every update.
     func during<R: Sendable>(
         _ body: @escaping @Sendable () async throws -> R, saying text: @escaping @Sendable () async throws -> String
     ) async throws -> R {
@@ -79,7 +83,7 @@ package struct WaitingLine: Sendable {
 
     private func finish(_ line: Task<Void, any Error>, _ isShown: OneShot<Void>) async {
         line.cancel()
-        // Whatever ended the line, it does not matter to anybody.
+        // Wait for the reporting task to stop. Its result is irrelevant.
         _ = await line.result
         if isShown.value != nil { console.statusLine("") }
     }
@@ -89,14 +93,14 @@ package struct WaitingLine: Sendable {
         return seconds < 60 ? "(\(seconds) s)" : "(\(DurationText.format(.seconds(seconds))))"
     }
 
-    /// Without a server nobody can tell who is in the way.
+    /// Returns the status message, or a fallback if no server responds in time.
     private static func sentence(_ path: String, _ text: @escaping @Sendable () async throws -> String) async -> String
     {
         let answer = await Patience.value(within: patience) { try? await text() } ?? nil
         return answer ?? "waiting for \(path); no server answers"
     }
 
-    /// For whom one waits, and how many are in between.
+    /// Describes the current holder and the number of waiters ahead of `session`.
     package static func text(_ path: String, _ queue: [Contender], session: SessionID) -> String {
         guard let holder = queue.first else { return "waiting for \(path)" }
         let name = holder.identity.isEmpty ? "session \(holder.session)" : holder.identity
@@ -109,7 +113,7 @@ package struct WaitingLine: Sendable {
 }
 
 extension WaitingLine {
-    /// For commands that wait until it is their turn.
+    /// Creates a reporter that also writes to logs, for commands that wait for their turn.
     init(_ context: ToolContext, path: String, session: SessionID = .none, isQuiet: Bool) {
         self.init(console: context.console, path: path, session: session, isQuiet: isQuiet, isLogged: true)
     }

@@ -2,7 +2,7 @@ import ConclaveAdmin
 import ConclaveCore
 import RecipeLayouts
 
-/// What `conclave top` makes of the servers' answers.
+/// Builds the display of `conclave top` from the servers' replies.
 package struct TopBoard {
     private struct Row {
         let server: String
@@ -12,13 +12,15 @@ package struct TopBoard {
         var writeRate: Double?
     }
 
-    /// A column behind server, role and zxid.
+    /// A numeric column. These columns follow the server, role and zxid columns.
     private typealias Figure = (title: String, key: String, places: Int, value: Double?)
 
     private static let changeLimit = 8
-    /// A server counts the four-letter words of each look as requests.
+    /// The number of four-letter words in each poll. A server counts them as requests, so they are subtracted from its
+    /// rate.
     private static let wordsPerLook = 2
-    /// In the order in which they leave a narrow terminal, after those without any value.
+    /// The columns in the order in which they are dropped on a narrow terminal. Those without any value are dropped
+    /// first.
     private static let dispensable = [
         "max ms", "watches", "nodes", "avg ms", "conns", "queued", "sync ms", "write p99",
     ]
@@ -26,7 +28,7 @@ package struct TopBoard {
     private let servers: [String]
     private var rows: [Row] = []
     private var moment = Moment(.start, WallTime(milliseconds: 0))
-    /// Of roles, the oldest first.
+    /// The recent changes of the servers' roles, oldest first.
     private var changes: [(time: Instant, text: String)] = []
 
     package init(servers: [String]) { self.servers = servers }
@@ -42,7 +44,7 @@ package struct TopBoard {
             guard index < rows.count else { continue }
             let (old, new) = (rows[index].status, fresh[index].status)
             if old.mode != new.mode { changes.append((next.now, "\(servers[index]): \(old.mode) → \(new.mode)")) }
-            // A restart and srst set the count back.
+            // Skip the rate if the counter has decreased, which happens after a restart or `srst`.
             if let before = old.received, let now = new.received, now >= before {
                 fresh[index].requestRate = Double(max(0, now - before - Self.wordsPerLook)) / seconds
             }
@@ -75,7 +77,7 @@ package struct TopBoard {
         return .object([("time", .integer(moment.wall.milliseconds)), ("servers", .array(servers))])
     }
 
-    /// Of two that say so, the one with the newer history.
+    /// The leader's row. If two servers claim to lead, this is the one with the higher zxid.
     private var leader: Row? {
         rows.filter { $0.status.mode == .leader }.max { $0.status.zxid ?? .zero < $1.status.zxid ?? .zero }
     }
@@ -98,7 +100,7 @@ package struct TopBoard {
             ("behind", "behind", 0, number(status.lag(behind: leader?.status.zxid))),
             ("req/s", "requestsPerSecond", 0, row.requestRate), ("txn/s", "transactionsPerSecond", 0, row.writeRate),
             ("avg ms", "averageLatency", 2, status.averageMilliseconds),
-            // Without the one that has asked.
+            // Do not count the connection of this poll.
             ("conns", "connections", 0, number(status.connections.map { max(0, $0 - 1) })),
             ("queued", "outstanding", 0, number(status.outstanding)), ("nodes", "nodes", 0, number(status.nodes)),
             ("watches", "watches", 0, row.metrics["watch_count"]),
@@ -106,7 +108,7 @@ package struct TopBoard {
             ("sync ms", "averageSync", 2, row.metrics["avg_fsynctime"]),
             ("max ms", "maximumLatency", 0, status.longestMilliseconds),
         ]
-        // Whatever a server says, it has to fit into an integer.
+        // Cap the values, so that converting them to integers cannot overflow whatever a server reports.
         return all.map { ($0.title, $0.key, $0.places, $0.value.map { min($0, 1e14) }) }
     }
 
@@ -136,7 +138,8 @@ package struct TopBoard {
         return Columns.table(cells)
     }
 
-    /// As one of Conclave's servers sees them. The tree of one without a quorum may be old.
+    /// Returns the table of recipe totals from a Conclave server that has a quorum. A server without a quorum may have
+    /// stale data.
     private func recipes(_ style: Style) -> [String] {
         let current = rows.filter(\.status.mode.hasQuorum).map(\.metrics)
         guard let metrics = current.first(where: { $0["conclave_locks"] != nil }) else { return [] }

@@ -12,6 +12,8 @@ from . import markdown
 MODULE = "Recipes"
 INDEX = "README.md"
 OPTIONS = "@Options(scope: global) {\n    @AutomaticSeeAlso(disabled)\n}"
+# Links match as a whole, so that code in their text is left alone.
+API_NAME = re.compile(markdown.LINK.pattern + r"|`(?P<name>[A-Z]\w*(?:\.\w+)*(?:\((?:\w+:)*\))?)`")
 
 
 def article(page: Path, symbols: set[str]) -> str:
@@ -40,20 +42,35 @@ def link(match: re.Match[str], page: Path, symbols: set[str]) -> str:
     return f"[{text}](doc:{article(goal, symbols)}{anchor})"
 
 
-def convert(page: Path, symbols: set[str]) -> str:
-    """A page for DocC. A name in double backticks, such as ``Group.members()``, links to the API reference."""
+def api_link(match: re.Match[str], names: set[str]) -> str:
+    """Turns code that starts with a type of the module into a symbol link, so that DocC reports an unknown member.
+
+    A method that is named without its labels, such as `Schedule.run`, stands for all its overloads and stays code.
+    """
+    name = match["name"]
+    if not name or name.partition(".")[0] not in names or any(known.startswith(name + "(") for known in names):
+        return match[0]
+    return f"``{name.replace('.', '/')}``"
+
+
+def convert(page: Path, symbols: set[str], names: set[str]) -> str:
+    """A page for DocC, in which names such as `Group.members()` link to the API reference."""
     out = []
+    is_comparison = False
     for line, is_prose in markdown.lines(page):
         if is_prose:
             line = markdown.LINK.sub(lambda match: link(match, page, symbols), line)
-            line = re.sub(r"``[A-Z][^`]*``", lambda match: match[0].replace(".", "/"), line)
+            # Tables with a column for Curator list foreign types that have the same names as Conclave's.
+            is_comparison = line.startswith("|") and (is_comparison or "Curator" in markdown.cells(line))
+            if not is_comparison and not line.startswith("#"):
+                line = API_NAME.sub(lambda match: api_link(match, names), line)
         out.append(line)
     return "\n".join(out) + "\n"
 
 
 def landing_page(index: str) -> str:
     """The converted index as the page of the module: its sections become groups of topics."""
-    introduction, *sections = index.partition("\n")[2].split("\n## ")
+    introduction, *sections = re.split(r"\n###? ", index.partition("\n")[2])
     out = [f"# ``{MODULE}``", "", OPTIONS, introduction, "## Topics"]
     for section in sections:
         names = re.findall(r"^- \[[^\]]*\]\((doc:\w+)\)", section, re.MULTILINE)
@@ -62,12 +79,12 @@ def landing_page(index: str) -> str:
     return "\n".join(out) + "\n"
 
 
-def write(pages: Path, catalogue: Path, types: set[str]) -> None:
-    """Makes the folder `catalogue` from the manual in `pages`. `types` are the top-level names of the module."""
-    symbols = {name.lower() for name in types}
+def write(pages: Path, catalogue: Path, names: set[str]) -> None:
+    """Makes the folder `catalogue` from the manual in `pages`. `names` are the module's symbols, as `Type.member`."""
+    symbols = {name.lower() for name in names if "." not in name}
     catalogue.mkdir()
     for page in sorted(pages.glob("*.md")):
-        text = convert(page, symbols)
+        text = convert(page, symbols, names)
         goal = catalogue / f"{article(page, symbols)}.md"
         goal.write_text(landing_page(text) if page.name == INDEX else text, encoding="utf-8")
     for image in pages.rglob("*.png"):

@@ -11,6 +11,7 @@ LINK = re.compile(r"(!?)\[([^\[\]]*)\]\(([^)\s]+)\)")
 # Inline links and images, definitions of references, and HTML.
 TARGET = re.compile(r'\]\(<?([^)\s>]+)|^ {0,3}\[[^\]^]+\]: +(\S+)|\b(?:href|src)="([^"]+)"')
 DOCC_ONLY = re.compile(r"[<(]doc:|^\s*@[A-Z]\w+.*[{)]$")
+SYMBOL_LINK = re.compile(r"``[A-Z][^`\s]*``")
 SCHEME = re.compile(r"[a-z][a-z0-9+.-]*:")
 
 
@@ -74,7 +75,7 @@ def check_links(root: Path) -> list[str]:
     for page in files(root):
         for number, line in enumerate(prose(page), 1):
             place, text = f"{page.relative_to(root)}:{number}", CODE.sub("code", line)
-            if DOCC_ONLY.search(text):
+            if DOCC_ONLY.search(text) or (page.is_relative_to(root / "docs") and SYMBOL_LINK.search(line)):
                 complaints.append(f"{place}: DocC markup, which a git host does not show")
             for match in TARGET.finditer(text):
                 target = match[1] or match[2] or match[3]

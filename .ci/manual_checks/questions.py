@@ -33,7 +33,7 @@ QUESTIONS = {
     "cluster id": "ClusterID",
     "data directory": "RunningAServer",
     "compaction": "RunningAServer",
-    "health check": "HealthChecks",
+    "health check": "Monitoring",
     "four-letter word": "Monitoring",
     "mutual TLS": "TLS",
     "access control list": "ACLsAndAuditLog",

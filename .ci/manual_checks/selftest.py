@@ -33,6 +33,7 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "![a](a.png)", "no such file"),
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "[a]: Z.md", "no such file"),
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "<doc:A>", "DocC markup"),
+    (markdown.check_links, "docs/B.md", "# B", "``Group``", "DocC markup"),
     (markdown.check_tables, "README.md", "a \\| b", "`a | b`", "3 cells under 2"),
     (markdown.check_tables, "README.md", "| Is |", "| Is | Was |", "2 cells under 3"),
     (markdown.check_tables, "README.md", "|---|---|\n", "|---|---|\n\n", "outside a table"),

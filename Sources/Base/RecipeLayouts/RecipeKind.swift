@@ -66,16 +66,23 @@ package enum RecipeKind: String, CaseIterable, Sendable {
         self = kind
     }
 
-    /// The recipe of a node whose children reveal none by themselves.
+    /// Recognises the recipe that is rooted at a node, from the node's data and children. Both the console and
+    /// `conclave inspect` use this, and look for the contenders of locks and the items of queues separately.
     ///
     /// - Parameters:
-    ///   - child: one of them; an ephemeral one if there is one.
-    ///   - has: whether there is a child of this name.
+    ///   - child: A sample child, preferably an ephemeral one.
+    ///   - listing: The names of all children, if a user has asked about this particular path. Weaker evidence is then
+    ///     accepted, such as fixed names alone. A scan of the whole tree omits the listing, because it would mistake
+    ///     applications' nodes for recipes, and checks fixed names with ``isConfirmed(by:)`` instead.
+    ///   - has: Returns whether the node has a child with the given name.
     package init?(
-        data: [UInt8], child: (name: ArraySlice<UInt8>, data: [UInt8], isEphemeral: Bool)?, has: (String) -> Bool
+        data: [UInt8], child: (name: ArraySlice<UInt8>, data: [UInt8], isEphemeral: Bool)?, listing: [String] = [],
+        has: (String) -> Bool
     ) {
         let count = RecipeMarks.barrierCount(data)
-        if data == RecipeMarks.sequentialIDs {
+        if let kind = Self.owner(ofAll: listing) {
+            self = kind
+        } else if data == RecipeMarks.sequentialIDs {
             self = .ids
         } else if let version = VersionName(String(decoding: data, as: UTF8.self)), has(version.text) {
             self = .configurationSet
@@ -83,10 +90,14 @@ package enum RecipeKind: String, CaseIterable, Sendable {
             self = .counter
         } else if let child, RecipeMarks.isServiceInstance(child.data) {
             self = .service
+        } else if let child, RecipeMarks.isProgressReport(child.data) {
+            self = .progress
         } else if let child, child.isEphemeral, ItemRank(child.name) == nil {
             self = count != nil ? .barrier : has(RecipeMarks.readyName) ? .doubleBarrier : .group
-        } else if let child, count != nil, child.data.isEmpty {
+        } else if let child, count != nil, child.data.isEmpty || !listing.isEmpty {
             self = .latch
+        } else if child != nil, listing.contains(RecipeMarks.readyName) {
+            self = .doubleBarrier
         } else {
             return nil
         }
@@ -126,6 +137,14 @@ package enum RecipeKind: String, CaseIterable, Sendable {
     /// Returns whether the recipe's nodes extend two levels below the fixed child called `part`.
     package static func hasFolders(in part: ArraySlice<UInt8>) -> Bool {
         owners[part] == .agreement || PartitionerChild.shares.isName(part) || CommandChannelChild.commands.isName(part)
+    }
+
+    /// Returns the recipe whose fixed children include all of `names`. A lone child called `state` or `queue` is too
+    /// common to count. kazoo's `LockingQueue` is left to the caller, like other queues.
+    private static func owner(ofAll names: [String]) -> RecipeKind? {
+        let kinds = Set(names.map { owners[Array($0.utf8)[...]] })
+        let isAmbiguous = names == [ScheduleChild.state.rawValue] || names == [WorkerSlotsChild.queue.rawValue]
+        return kinds.count == 1 && kinds != [.queue] && !isAmbiguous ? kinds.first ?? nil : nil
     }
 
     private static func kind(of name: SequentialName, in parent: ArraySlice<UInt8>, isEphemeral: Bool) -> RecipeKind? {

@@ -77,6 +77,10 @@ struct OneToolTests {
             ("once /p -- true", "once", "is done"),
             ("commands publish /p x", "commands", "command channel"),
             ("shell create /p; shell create /p/a", "node", "1 child"),
+            ("shell create /p; shell create /p/queue", "node", "1 child"),
+            ("shell create /p; shell create /p/entries", "node", "1 child"),
+            ("shell create /p; shell create /p/slots; shell create /p/a", "node", "2 children"),
+            ("shell create /p; shell create /p/ready", "double-barrier", "0 members"),
             ("shell create /p; shell create /p/control; shell create /p/state {", "schedule", "cannot be read"),
         ])
     func kinds(_ script: String, _ kind: String, _ words: String) async throws {

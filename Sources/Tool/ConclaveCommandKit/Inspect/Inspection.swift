@@ -17,7 +17,7 @@ struct Inspection: Sendable {
 
     init(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
         guard let facts = try await Self.facts(path, client) else { return }
-        kind = PathKind(facts)
+        kind = PathKind.describing(facts)
         if try await readKazoo(facts, client, limit: limit) { return }
         queue = try await Contenders(client, at: path).list(limit: limit)
         // A member's random name may happen to end in ten digits, which makes it look like a lock contender.

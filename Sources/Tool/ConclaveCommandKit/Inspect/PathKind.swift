@@ -26,91 +26,55 @@ package struct PathKind: Equatable, Sendable {
     /// A path that does not exist. It is described like a free lock, because a free lock leaves no node.
     static let missing = PathKind(name: "missing", text: free)
 
-    private init(_ name: String, _ text: String, see command: String? = nil) {
-        self.name = name
-        self.text = text + (command.map { "; see '\(Tool.name) \($0)'" } ?? "")
-    }
-
-    init(name: String, text: String) { self.init(name, text) }
-
-    init(_ facts: Facts) {
-        self = Self.byNames(facts) ?? Self.byData(facts) ?? Self.bySample(facts) ?? Self.plain(facts)
-    }
-
-    /// Recipes whose children have fixed names.
-    private static func byNames(_ facts: Facts) -> PathKind? {
-        let (path, names) = (facts.path, facts.children)
+    static func describing(_ facts: Facts) -> PathKind {
+        let (path, names, bytes) = (facts.path, facts.children, facts.node.bytes)
         let items = names.count { QueueMarks.beginsAsItem(Array($0.utf8)[...]) && $0.last?.isNumber == true }
-        if items > 0 || facts.hasQueueState {
-            return .init("queue", "a queue with \(count(items, "item"))", see: "queue list \(path)")
+        let child = facts.sample.map { (Array(names[0].utf8)[...], $0.bytes, $0.stat.isOfSession) }
+        let recognised = RecipeKind(data: bytes, child: child, listing: names) { names.contains($0) }
+        let kind = items > 0 || facts.hasQueueState ? .queue : recognised ?? .value
+        func described(_ text: String, see command: String? = nil) -> PathKind {
+            PathKind(name: kind.rawValue, text: text + (command.map(hint) ?? ""))
         }
-        if AgreementChild.covers(names) {
-            return .init("agreement", "an agreement", see: "agree status \(path)")
+        switch (kind, CountBarrierValue(bytes)?.count) {
+        case (.queue, _): return described("a queue with \(count(items, "item"))", see: "queue list \(path)")
+        case (.agreement, _): return described("an agreement", see: "agree status \(path)")
+        case (.commands, _): return described("a command channel", see: "commands status \(path)")
+        case (.partitioner, _):
+            let members = path + PartitionerChild.members.suffix
+            return described("work that is partitioned among members", see: "members list \(members)")
+        case (.workerIDs, _): return described("worker ids", see: "shell ls \(path + WorkerSlotsChild.slots.suffix)")
+        case (.lock, _), (.election, _), (.semaphore, _), (.once, _): return described(free)
+        case (.schedule, _): return described("a schedule that no scheduler has kept yet")
+        case (.configuration, _): return value(facts, "a configuration")
+        case (.ids, _): return described("sequential ids", see: "id --help")
+        case (.configurationSet, _):
+            let name = String(decoding: bytes, as: UTF8.self)
+            let text = "a set of configuration values, version \(Int(name) ?? 0)"
+            return described(text, see: "shell ls \(path)/\(name)")
+        case (.counter, _):
+            let number = RecipeMarks.counter(bytes) ?? 0
+            return described("a counter, or ids in blocks, at \(number)", see: "counter get \(path)")
+        case (.barrier, let wanted?): return described("a barrier; \(names.count) of \(wanted) are there")
+        case (.latch, let wanted?): return described("a latch; \(names.count) of \(wanted) have counted")
+        case (.service, _): return described("a service with \(count(names.count, "instance"))", see: "services --help")
+        case (.progress, _): return described("a progress board", see: "progress show \(path)")
+        case (.doubleBarrier, _): return described("a double barrier with \(count(names.count - 1, "member")) inside")
+        case (.group, _), (.barrier, nil):
+            let text = "a group, or a double barrier that waits, with \(count(names.count, "member"))"
+            return PathKind(name: "group", text: text + hint("members list \(path)"))
+        case (.value, _), (.latch, nil): return plain(facts)
         }
-        if CommandChannelChild.covers(names) {
-            return .init("commands", "a command channel", see: "commands status \(path)")
-        }
-        if PartitionerChild.covers(names) {
-            return .init(
-                "partitioner", "work that is partitioned among members",
-                see: "members list \(path + PartitionerChild.members.suffix)")
-        }
-        if WorkerSlotsChild.covers(names), names.contains(WorkerSlotsChild.slots.rawValue) {
-            return .init("worker-ids", "worker ids", see: "shell ls \(path + WorkerSlotsChild.slots.suffix)")
-        }
-        if SemaphoreChild.covers(names) { return .init("semaphore", free) }
-        if OnceChild.covers(names) { return .init("once", free) }
-        if ScheduleChild.covers(names) && names != [ScheduleChild.state.rawValue] {
-            return .init("schedule", "a schedule that no scheduler has kept yet")
-        }
-        if ConfigurationChild.covers(names) { return value(facts, "a configuration") }
-        return nil
     }
 
-    /// Recipes that mark their node.
-    private static func byData(_ facts: Facts) -> PathKind? {
-        let (path, bytes) = (facts.path, facts.node.bytes)
-        let text = String(decoding: bytes, as: UTF8.self)
-        if bytes == RecipeMarks.sequentialIDs { return .init("ids", "sequential ids", see: "id --help") }
-        if bytes.count == 10, let version = Int(text), facts.children.contains(text) {
-            return .init(
-                "configuration-set", "a set of configuration values, version \(version)",
-                see: "shell ls \(path)/\(text)")
-        }
-        if let number = RecipeMarks.counter(bytes) {
-            return .init("counter", "a counter, or ids in blocks, at \(number)", see: "counter get \(path)")
-        }
-        guard let barrier = CountBarrierValue(bytes), let sample = facts.sample else { return nil }
-        let there = "\(facts.children.count) of \(barrier.count)"
-        return sample.stat.isOfSession
-            ? .init("barrier", "a barrier; \(there) are there") : .init("latch", "a latch; \(there) have counted")
-    }
-
-    /// Recipes whose children are all alike.
-    private static func bySample(_ facts: Facts) -> PathKind? {
-        guard let sample = facts.sample else { return nil }
-        let (path, number) = (facts.path, facts.children.count)
-        if RecipeMarks.isServiceInstance(sample.bytes) {
-            return .init("service", "a service with \(count(number, "instance"))", see: "services --help")
-        }
-        if RecipeMarks.isProgressReport(sample.bytes) {
-            return .init("progress", "a progress board", see: "progress show \(path)")
-        }
-        if facts.children.contains(RecipeMarks.readyName) {
-            return .init("double-barrier", "a double barrier with \(count(number - 1, "member")) inside")
-        }
-        guard sample.stat.isOfSession else { return nil }
-        return .init(
-            "group", "a group, or a double barrier that waits, with \(count(number, "member"))",
-            see: "members list \(path)")
-    }
+    private static func hint(_ command: String) -> String { "; see '\(Tool.name) \(command)'" }
 
     private static func plain(_ facts: Facts) -> PathKind {
         let number = facts.children.count
-        if number > 0 { return .init("node", "a node with \(number) \(number == 1 ? "child" : "children"); \(free)") }
+        let noun = number == 1 ? "child" : "children"
+        if number > 0 { return PathKind(name: "node", text: "a node with \(number) \(noun); \(free)") }
         let stat = facts.node.stat
         // An empty node that has had children is probably a lock whose contenders have all left.
-        if facts.node.bytes.isEmpty, stat.version == 0, stat.cversion > 0 { return .init("lock", free) }
+        if facts.node.bytes.isEmpty, stat.version == 0, stat.cversion > 0 { return PathKind(name: "lock", text: free) }
         if stat.cversion > 0 {
             return CountBarrierValue(facts.node.bytes) == nil
                 ? value(facts, "a value") : value(facts, "a barrier at which nobody waits, or a value")
@@ -120,8 +84,8 @@ package struct PathKind: Equatable, Sendable {
     }
 
     private static func value(_ facts: Facts, _ what: String) -> PathKind {
-        let size = count(facts.node.bytes.count, "byte")
-        return .init("value", "\(what): version \(facts.node.stat.version), \(size)", see: "config get \(facts.path)")
+        let text = "\(what): version \(facts.node.stat.version), \(count(facts.node.bytes.count, "byte"))"
+        return PathKind(name: "value", text: text + hint("config get \(facts.path)"))
     }
 
     static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }

@@ -59,5 +59,5 @@ package struct OptionSpecification: Hashable, Sendable {
     /// Returns whether the option applies to `action`.
     package func belongs(to action: String) -> Bool { actions.isEmpty || actions.contains(action) }
 
-    package static let help = OptionSpecification("--help", short: "-h", help: "show this text")
+    package static let help = OptionSpecification("--help", short: "-h", help: "show this help")
 }

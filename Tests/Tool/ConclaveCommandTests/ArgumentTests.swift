@@ -88,7 +88,7 @@ struct ArgumentTests {
         let text = HelpText.command(command(.mixed), tool: "conclave", style: .plain, width: 60)
         #expect(text.contains("Usage: conclave test PATH"))
         #expect(text.contains("-t, --timeout DURATION  how long to wait"))
-        #expect(text.contains("2  wrong command line"))
+        #expect(text.contains("2  invalid command line"))
     }
 
     @Test("The help says once what a status means, in the words of the command if it has some")
@@ -98,7 +98,7 @@ struct ArgumentTests {
         let text = HelpText.command(command, tool: "conclave", style: .plain, width: 60)
         #expect(
             text.hasSuffix(
-                "Exit status:\n  0  done\n  1  it is damaged\n  2  wrong command line\n  7  seven\n"))
+                "Exit status:\n  0  success\n  1  it is damaged\n  2  invalid command line\n  7  seven\n"))
     }
 
     /// A command with actions: one takes a path, the other one a path and a command to run.

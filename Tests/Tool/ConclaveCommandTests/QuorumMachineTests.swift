@@ -138,7 +138,7 @@ struct QuorumMachineTests {
         machine.ended(2, killed, lastLines: [], now: at(10_000))
         #expect(
             machine.takeActions() == [
-                .warn("server 2 (process 102) was ended by SIGKILL"), .tell("server 2 is started again"),
+                .warn("server 2 (process 102) was ended by SIGKILL"), .tell("restarting server 2"),
                 .startLater(2, milliseconds: 0),
             ])
         machine.delayPassed(2)
@@ -198,7 +198,7 @@ struct QuorumMachineTests {
         machine.graceOver(1)
         #expect(machine.takeActions() == [])
         machine.graceOver(2)
-        #expect(machine.takeActions() == [.warn("server 1 does not end and is killed"), .signal(1, .kill)])
+        #expect(machine.takeActions() == [.warn("server 1 did not exit in time; killing it"), .signal(1, .kill)])
     }
 
     @Test("Interrupted twice, all are killed at once")

@@ -83,7 +83,7 @@ struct QuorumToolTests {
                 await errors.first { $0.hasPrefix("server \(leader)") && $0.contains(" serves on ") })
             let process = try #require(Int32(serving.split { !$0.isNumber }.last ?? ""))
             #expect(Signals.send(.kill, to: process))
-            _ = await errors.first { $0 == "server \(leader) is started again" }
+            _ = await errors.first { $0 == "restarting server \(leader)" }
             // The second time.
             _ = await errors.first(2) { $0.hasPrefix("server \(leader)") && $0.contains(" serves on ") }
             #expect(errors.text.contains("server \(leader) (process \(process)) was ended by SIGKILL\n"))

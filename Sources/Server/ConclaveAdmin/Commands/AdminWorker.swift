@@ -38,6 +38,6 @@ final class AdminWorker {
             let result = Result(catching: job)
             loop.submit { confined.withValue { $0(result) } }
         }
-        if !isTaken { completion(.failure(HTTPError(503, "too many commands wait; try again"))) }
+        if !isTaken { completion(.failure(HTTPError(503, "too many commands are queued; try again"))) }
     }
 }

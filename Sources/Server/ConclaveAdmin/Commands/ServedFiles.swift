@@ -84,11 +84,11 @@ package final class ServedFiles: Sendable {
     private func file(_ path: String, as handle: String) throws -> FileDisk.File? {
         let (known, count) = files.withLock { ($0[handle], $0.count) }
         if let known {
-            guard known.path == path else { throw HTTPError(400, "this handle stands for another file") }
+            guard known.path == path else { throw HTTPError(400, "this handle refers to another file") }
             return known
         }
         guard count < HTTPLimits.openFiles.value else {
-            throw HTTPError(429, "a connection may have \(HTTPLimits.openFiles.value) files open")
+            throw HTTPError(429, "a connection may have at most \(HTTPLimits.openFiles.value) files open")
         }
         var disk = FileDisk()
         do throws(DiskError) {

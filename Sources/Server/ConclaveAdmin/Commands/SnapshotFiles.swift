@@ -64,7 +64,7 @@ final class SnapshotUpload: Sendable {
 
     static func check(length: Int) throws(HTTPError) {
         guard length > HTTPLimits.upload.value else { return }
-        throw HTTPError(413, "a snapshot of more than \(HTTPLimits.upload.value) bytes is restored from its file")
+        throw HTTPError(413, "a snapshot of more than \(HTTPLimits.upload.value) bytes must be restored from a file")
     }
 
     /// Writes part of the upload. Throws unless the disk keeps enough space for the transaction log and for the
@@ -79,7 +79,7 @@ final class SnapshotUpload: Sendable {
     /// Reads and validates the whole uploaded snapshot, and returns its tree.
     func tree(_ options: TreeOptions) throws -> DataTree {
         let refusal = { (reason: String) in
-            HTTPError(400, "the body is no usable snapshot, and nothing has changed: \(reason)")
+            HTTPError(400, "the body is not a usable snapshot, and nothing has changed: \(reason)")
         }
         var loader = TreeLoader(options: options)
         do {

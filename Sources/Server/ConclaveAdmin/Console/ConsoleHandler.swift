@@ -40,12 +40,12 @@ struct ConsoleHandler {
         try request.require(isWrite ? "POST" : "GET")
         guard !name.isEmpty else { return connection.respond(ConsolePage.response) }
         // A page from another site cannot add a custom header without CORS permission, which this server never grants.
-        guard request["x-conclave"] == "console" else { throw HTTPError(403, "only the console's page may ask this") }
+        guard request["x-conclave"] == "console" else { throw HTTPError(403, "only the console's page may call this") }
         let caller = try access.caller(request, connection)
         if name != "ensemble" {
             try access.admit(caller)
             guard context.server.role != .none else {
-                throw HTTPError(503, "this server serves no clients at the moment; the view Ensemble shows why")
+                throw HTTPError(503, "this server is not serving clients; the Ensemble view shows why")
             }
         }
         if isWrite { return try write(name, request, caller, connection) }
@@ -83,7 +83,7 @@ struct ConsoleHandler {
 
     private func path(in request: HTTPRequest) throws(HTTPError) -> NodePath {
         let path = request.bytes(of: "path").map(NodePath.init(utf8:)) ?? .root
-        if let violation = path.violation { throw HTTPError(400, "that is no path: \(violation)") }
+        if let violation = path.violation { throw HTTPError(400, "invalid path: \(violation)") }
         return path
     }
 
@@ -124,7 +124,7 @@ struct ConsoleHandler {
         _ operation: Substring, _ request: HTTPRequest, _ caller: AdminCaller, _ connection: HTTPConnection
     ) throws(HTTPError) {
         guard context.configuration.http.console == .write else {
-            throw HTTPError(403, "this console only reads (conclave.console)")
+            throw HTTPError(403, "this console is read-only (conclave.console)")
         }
         if operation == "end-session" {
             let session = try SessionPages.session(in: request)
@@ -201,8 +201,8 @@ struct ConsoleHandler {
         switch code {
         case .ok: HTTPError(200, nil)
         case .noAuth: HTTPError(403, "the ACL does not let you do that")
-        case .badVersion: HTTPError(409, "somebody has changed the node meanwhile; nothing was written")
-        case .unreachable: HTTPError(503, "this server gives out no session at the moment; nothing was written")
+        case .badVersion: HTTPError(409, "another client has changed the node meanwhile; nothing was written")
+        case .unreachable: HTTPError(503, "this server cannot open a session at the moment; nothing was written")
         case .connectionLoss: HTTPError(503, "the outcome is unknown; look at the node again")
         default: HTTPError(409, ZooKeeperError(code).message)
         }

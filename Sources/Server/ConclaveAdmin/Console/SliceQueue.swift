@@ -17,7 +17,7 @@ final class SliceQueue {
     init(_ context: AdminContext) { self.context = context }
 
     func answer(_ connection: HTTPConnection, by step: @escaping Step) throws(HTTPError) {
-        guard jobs.count < HTTPLimits.searches.value else { throw HTTPError(429, "too many searches run; try again") }
+        guard jobs.count < HTTPLimits.searches.value else { throw HTTPError(429, "too many searches are running") }
         jobs.append((connection, step))
         if jobs.count == 1 { context.repeating(everyMilliseconds: 0) { [weak self] in self?.work() ?? true } }
     }

@@ -101,7 +101,7 @@ final class HTTPConnection: ConnectionDelegate {
         readBody { [self] part, isLast in
             let body = start + part
             guard body.count <= limitBytes else {
-                return respond(HTTPError(413, "the body may have \(limitBytes) bytes").response())
+                return respond(HTTPError(413, "the body exceeds \(limitBytes) bytes").response())
             }
             if isLast { reader(body) } else { readBody(limitBytes: limitBytes, after: body, reader) }
         }

@@ -85,7 +85,7 @@ struct HTTPDecoder {
     private mutating func nextLine() throws(HTTPError) -> [UInt8]? {
         let line = buffer.prefix { $0 != 0x0A }
         guard lineBytes + line.count < HTTPLimits.head.value else {
-            throw HTTPError(431, "request line and headers may have \(HTTPLimits.head.value) bytes")
+            throw HTTPError(431, "the request line and headers exceed \(HTTPLimits.head.value) bytes")
         }
         guard line.count < buffer.count else { return nil }
         lineBytes += line.count + 1

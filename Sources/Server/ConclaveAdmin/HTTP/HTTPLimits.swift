@@ -3,12 +3,12 @@ import ConclaveCore
 /// The limits of the admin port, the port for Prometheus and the console.
 package enum HTTPLimits {
     package static let head = Limit(
-        "request line and headers", 8_192, .bytes, beyond: "Status 431.", reason: "They wait in memory until they end.")
+        "request line and headers", 8_192, .bytes, beyond: "Status 431.", reason: "They are buffered until complete.")
 
     static let connections = Limit(
         "connections at one HTTP port", 50, .connections,
-        beyond: "The one that has been idle longest is closed. If all wait for the server, the new one is.",
-        reason: "Idle browsers must not keep a probe out.")
+        beyond: "The longest idle connection is closed. If none is idle, the new connection is closed.",
+        reason: "Idle browsers must not block health probes.")
 
     static let idleTime = Limit(
         "wait for a request, or for an answer to be read", 30, .seconds, setting: "admin.idleTimeout",
@@ -16,10 +16,10 @@ package enum HTTPLimits {
 
     static let listed = Limit(
         "watches, sessions or connections that a command lists", 100_000, .items,
-        beyond: "The command answers with an error.", reason: "The answer is made in memory.")
+        beyond: "The command answers with an error.", reason: "The response is built in memory.")
 
     package static let answer = Limit(
-        "answer of a command", 67_108_864, .bytes, beyond: "Status 503.", reason: "It waits in memory until it is read."
+        "answer of a command", 67_108_864, .bytes, beyond: "Status 503.", reason: "It is buffered until it is read."
     )
 
     static let upload = Limit(
@@ -33,18 +33,19 @@ package enum HTTPLimits {
 
     static let openFiles = Limit(
         "files that a backup keeps open over HTTP", 160, .items, beyond: "Status 429. `conclave backup` tries again.",
-        reason: "Each takes a descriptor of the server.")
+        reason: "Each uses one of the server's file descriptors.")
 
     package static let fileAnswerTime = Limit(
         "wait of a backup for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
-        reason: "A silent link must not stop a backup unnoticed.")
+        reason: "An unresponsive connection must not stall a backup unnoticed.")
 
     static let data = Limit(
         "data that the console shows or writes", 65_536, .bytes,
-        beyond: "It shows the beginning, and does not write.", reason: "Clients wait while a view is made.")
+        beyond: "The console shows only the beginning, and refuses to write.",
+        reason: "Clients wait while a view is built.")
 
     static let path = Limit(
-        "path that the admin port lists", 2_048, .bytes, beyond: "The node is left out, or its name is cut.",
+        "path that the admin port lists", 2_048, .bytes, beyond: "The node is omitted, or its name is truncated.",
         reason: "It has to fit into a request line.")
 
     static let recipes = Limit(
@@ -57,7 +58,7 @@ package enum HTTPLimits {
         beyond: "The console says that it has left some out.", reason: "Clients wait while it follows the chains.")
 
     static let retriedLetters = Limit(
-        "dead letters that the console retries at once", 100, .items, beyond: "It offers the oldest ones.",
+        "dead letters that the console retries at once", 100, .items, beyond: "The console offers only the oldest.",
         reason: "They move in one transaction.")
 
     static let contenders = Limit(
@@ -66,8 +67,8 @@ package enum HTTPLimits {
 
     static let sessions = Limit(
         "connections of another server that the console asks for", 5_000, .connections,
-        beyond: "Its sessions are listed without their connections. Its own console has them.",
-        reason: "Its clients wait while it answers `cons`.")
+        beyond: "That server's sessions are listed without connection details, which its own console shows.",
+        reason: "That server's clients wait while it answers `cons`.")
 
     static let searches = Limit(
         "searches of the console that run at once", 16, .items, beyond: "Status 429. The page tries again.",

@@ -88,7 +88,7 @@ package final class WordProbe: ConnectionDelegate {
             switch outcome {
             case .open(let socket, let engine): send(socket, engine)
             case .failed(let error): end(.failed(error.description))
-            case .left: end(.failed("it has closed the connection"))
+            case .left: end(.failed("the server closed the connection"))
             }
         }
     }

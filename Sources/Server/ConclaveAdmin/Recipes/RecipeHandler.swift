@@ -36,12 +36,12 @@ struct RecipeHandler {
             let stat = node.stat
         else { throw HTTPError(404, "the node has gone, or you may not read it; nothing was written") }
         guard stat.version == version, request.texts(of: "czxid").allSatisfy({ $0 == stat.czxid.description }) else {
-            throw HTTPError(409, "somebody has changed the node meanwhile; nothing was written")
+            throw HTTPError(409, "another client has changed the node meanwhile; nothing was written")
         }
         switch action {
         case .revoke: return try RecipeWrites.revoking(node)
         case .rollback:
-            guard let target = try request.number("to") else { throw HTTPError(400, "to is missing") }
+            guard let target = try request.number("to") else { throw HTTPError(400, "the argument 'to' is missing") }
             return try RecipeWrites.rollingBack(node, to: target)
         case .retry:
             let place = try place(in: request)
@@ -65,7 +65,7 @@ struct RecipeHandler {
 
     private static func path(in request: HTTPRequest) throws(HTTPError) -> NodePath {
         let path = NodePath(utf8: request.bytes(of: "path") ?? [])
-        if let violation = path.violation { throw HTTPError(400, "that is no path: \(violation)") }
+        if let violation = path.violation { throw HTTPError(400, "invalid path: \(violation)") }
         return path
     }
 

@@ -109,7 +109,7 @@ enum RecipeWrites {
         guard let dead = first.parent, let folder = dead.path,
             let queue = dead.sibling(dropping: QueueMarks.deadSuffix),
             let path = queue.path, let stat = queue.stat
-        else { throw HTTPError(409, "this node is no dead letter of a queue that you may read") }
+        else { throw HTTPError(409, "this node is not a dead letter of a queue that you may read") }
         guard let prefix = layout.prefix(for: place) else {
             throw HTTPError(400, "the layout \(layout.rawValue) has no such form or priority")
         }

@@ -41,7 +41,7 @@ extension HelpText {
         text += "\n" + style.bold("Exit status:") + "\n"
         text += columns(ExitCode.meanings.map { ($0.status, $0.meaning) }, width: width)
         text += "\n'\(tool) COMMAND --help' explains a command; '\(tool) --version' prints the version.\n"
-        text += "Options may also come before COMMAND. The tool reads none after --.\n"
+        text += "Options may also come before COMMAND. Words after -- are never parsed as options.\n"
         return text
     }
 }

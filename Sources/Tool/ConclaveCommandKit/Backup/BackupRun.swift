@@ -67,7 +67,7 @@ struct BackupRun {
             } catch {
                 (found, pause) = ("\(error)", min(pause * 2, Self.pauseAfterFailure))
             }
-            if found != trouble, !Task.isCancelled { warn(found.map { $0 + "; trying on" } ?? "works again") }
+            if found != trouble, !Task.isCancelled { warn(found.map { $0 + "; retrying" } ?? "works again") }
             trouble = found
         }
         summarise(total, with: console.report)

@@ -38,7 +38,7 @@ package enum MomentText {
             matches.removeAll { zoneName($0).lowercased() != name }
             if matches.isEmpty {
                 throw UsageError(
-                    "\(name.uppercased()) is not this machine's time zone then; give an offset such as +01:00")
+                    "\(name.uppercased()) is not this machine's time zone on that date; give an offset such as +01:00")
             }
         }
         guard matches.count == 1 else {

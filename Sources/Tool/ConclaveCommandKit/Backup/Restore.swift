@@ -96,6 +96,6 @@ package struct Restore {
     private static func unrecordable(_ error: StorageError) -> StorageError {
         StorageError(
             error.code, file: error.file,
-            "\(error.finding); a restore notes its numbers in the backup, unless you pass --read-only")
+            "\(error.finding); a restore records high-water marks in the backup, unless you pass --read-only")
     }
 }

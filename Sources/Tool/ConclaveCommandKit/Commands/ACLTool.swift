@@ -4,28 +4,29 @@ import ConclaveCore
 
 /// `conclave acl`: finds nodes that any client may access, and sets ACLs.
 package enum ACLTool: ToolCommand {
-    static let recursive = OptionSpecification("--recursive", short: "-R", for: ["set": "also all nodes below PATH"])
-    static let readable = OptionSpecification("--readable", for: ["check": "also nodes that everybody may only read"])
+    static let recursive = OptionSpecification(
+        "--recursive", short: "-R", for: ["set": "also set the ACL of all nodes below PATH"])
+    static let readable = OptionSpecification("--readable", for: ["check": "also list world-readable nodes"])
 
     /// The number of nodes for which requests are sent concurrently.
     private static let batch = 200
 
     package static let specification = CommandSpecification(
-        "acl", summary: "find nodes that are open to everybody, and set ACLs",
+        "acl", summary: "find unprotected nodes, and set ACLs",
         actions: [
-            .init("check", "PATH", arguments: 1...1, help: "print the nodes from PATH down that everybody may change"),
+            .init("check", "PATH", arguments: 1...1, help: "list the world-writable nodes at and below PATH"),
             .init("set", "PATH LIST", arguments: 2...2, help: "replace the access control list"),
         ],
         details: """
-            LIST is SCHEME:ID:PERMISSIONS[,…]. The permissions are c (create), d (delete), r (read), w (write) and a (admin). \
-            auth::cdrwa stands for the identities of this command. A node that others \
-            create meanwhile may be missed: check afterwards.
+            LIST is SCHEME:ID:PERMISSIONS[,…]. The permissions are c (create), d (delete), r (read), w (write) and a \
+            (admin). auth::cdrwa grants all of them to the identities that this command connects with. Nodes that are \
+            created while set is running may be missed, so run check afterwards.
 
               conclave acl set --recursive /shop x509:CN=shop:cdrwa,x509:CN=monitor:r
               conclave acl check /shop
             """,
         options: [recursive, readable] + ConnectionOptions.all,
-        statuses: [(ExitCode.failed, "check: nodes are open; both: a node could not be read or set")]
+        statuses: [(ExitCode.failed, "check found unprotected nodes, or a node could not be read or changed")]
             + ConnectionOptions.statuses)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

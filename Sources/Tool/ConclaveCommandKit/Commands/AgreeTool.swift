@@ -6,57 +6,58 @@ import Recipes
 /// `conclave agree`: several scripts carry out a change together, or none does.
 package enum AgreeTool: ToolCommand {
     static let to = OptionSpecification(
-        "--to", value: "NAMES", repeats: true, for: ["propose": "the participants, with commas between them"])
+        "--to", value: "NAMES", repeats: true, for: ["propose": "comma-separated names of the participants"])
     static let timeout = OptionSpecification(
-        "--timeout", value: "TIME", for: ["propose": "abort unless all have prepared within this time (default: 10s)"])
-    static let wait = OptionSpecification("--wait", for: ["propose": "wait until all have carried out a commit"])
+        "--timeout", value: "TIME",
+        for: ["propose": "abort unless all participants prepare within this time (default: 10s)"])
+    static let wait = OptionSpecification("--wait", for: ["propose": "wait until all participants have committed"])
     static let waitTimeout = OptionSpecification(
-        "--wait-timeout", value: "TIME", for: ["propose": "as --wait, but at most this long after the decision"])
+        "--wait-timeout", value: "TIME", for: ["propose": "like --wait, with a timeout that starts at the decision"])
     static let identity = OptionSpecification("--identity", value: "TEXT", for: ["participate": LockTool.identity.help])
     static let timeLimit = OptionSpecification(
         "--time-limit", value: "TIME", for: ["participate": StepCommand.timeLimitHelp])
     static let drain = OptionSpecification(
         "--drain", value: "TIME",
-        for: ["participate": "after a signal finish the changes that have begun, for at most this long (default: 20s)"])
+        for: ["participate": "after a signal, allow this long to finish changes in progress (default: 20s)"])
     static let participant = OptionSpecification(
-        "--participant", value: "NAME", for: ["forget": "free this participant of the change, or of all changes"])
+        "--participant", value: "NAME", for: ["forget": "remove this participant from the change or all changes"])
     static let jobs = OptionSpecification(
         "--jobs", value: "NUMBER", for: ["participate": "work on this many changes at a time (default: 1)"])
     static let grace = OptionSpecification("--grace", value: "TIME", for: ["participate": LockTool.grace.help])
     static let quiet = OptionSpecification("--quiet", for: ["propose participate": ServiceClient.quiet.help])
-    static let json = OptionSpecification("--json", for: ["status": "print one JSON object a line"])
+    static let json = OptionSpecification("--json", for: ["status": "print one JSON object per line"])
 
     package static let specification = CommandSpecification(
-        "agree", summary: "two-phase commit: all hosts carry out a change, or none",
+        "agree", summary: "two-phase commit: apply a change on all hosts or on none",
         actions: [
             .init(
                 "propose", "PATH ID TEXT", arguments: 3...3,
                 help: "propose TEXT, or the standard input if TEXT is -, and wait for the decision"),
             .init(
                 "participate", "PATH NAME -- COMMAND …", arguments: 3...Int.max, runsCommand: true,
-                help: "take part under this name: run COMMAND for each step of each change"),
-            .init("status", "PATH [ID]", arguments: 1...2, help: "print where a change stands, or all unfinished ones"),
-            .init("abort", "PATH ID", arguments: 2...2, help: "abort a change unless it is decided"),
+                help: "join as participant NAME, and run COMMAND for each step of each change"),
+            .init("status", "PATH [ID]", arguments: 1...2, help: "print the state of one or all unfinished changes"),
+            .init("abort", "PATH ID", arguments: 2...2, help: "abort a change that has not been decided yet"),
             .init(
                 "forget", "PATH [ID]", arguments: 1...2,
-                help: "remove a change that nobody depends on, or a participant"),
+                help: "remove a change that is no longer needed, or a participant"),
         ],
         details: """
-            COMMAND finds its step in CONCLAVE_STEP:
-              can-commit  end with 0 if the change is possible
-              prepare     make durable what commit and abort need; 0 is a promise to do either
-              commit      carry it out; repeated until it ends with 0, and perhaps after a crash
-              abort       undo what prepare has done, if anything; repeated likewise
+            CONCLAVE_STEP tells COMMAND which step to perform:
+              can-commit  exit with 0 if the change is possible
+              prepare     persist what commit and abort need; exiting with 0 promises that both can succeed
+              commit      apply the change; retried until it exits with 0, and possibly again after a crash
+              abort       undo anything that prepare did; retried in the same way as commit
 
-            It finds the ID in CONCLAVE_CHANGE_ID, and TEXT on its standard input. Text of up to about 100 KB is also in CONCLAVE_CHANGE. \
-            CONCLAVE_FENCING_TOKEN is higher for each process that serves under NAME. Proposing the same again gives the same \
-            decision; to try an aborted change again, take a new ID.
+            COMMAND receives the ID in CONCLAVE_CHANGE_ID and TEXT on standard input. Text of up to about 100 KB is \
+            also in CONCLAVE_CHANGE. CONCLAVE_FENCING_TOKEN increases with each process that serves as NAME. Repeating \
+            a proposal returns the same decision, so use a new ID to retry an aborted change.
 
-            \(LockTool.jobs) So start a service with setsid, or through its supervisor.
+            \(LockTool.jobs) To start a service from COMMAND, use setsid or the service's supervisor.
 
             \(LockTool.cutOff)
 
-            A participant that is forgotten never learns the decisions: what it has prepared is yours to commit or undo.
+            A forgotten participant never learns the decisions, so you must commit or undo its prepared changes.
 
               conclave agree participate /releases web-1 -- ./switch.sh
               conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m
@@ -64,7 +65,7 @@ package enum AgreeTool: ToolCommand {
         options: [to, timeout, wait, waitTimeout, jobs, identity, timeLimit, drain, grace, quiet, json, participant]
             + ConnectionOptions.all, refusesIdleOptions: true,
         statuses: ConnectionOptions.statuses + [
-            (ExitCode.notAcquired, "propose: it is committed, but not all have carried it out in time"),
+            (ExitCode.notAcquired, "propose: committed, but not all participants applied the change in time"),
             (ExitCode.aborted, "propose: the change was aborted"),
         ])
 
@@ -111,7 +112,7 @@ package enum AgreeTool: ToolCommand {
                     throw ToolFailure("aborted: \(reason.visible())", status: ExitCode.aborted)
                 }
             } catch let error as ZooKeeperError where error.code == .operationTimeout {
-                throw ToolFailure("\(error.message); propose the same again to learn it", status: ExitCode.unreachable)
+                throw ToolFailure("\(error.message); repeat the proposal to find out", status: ExitCode.unreachable)
             }
             context.console.line("committed")
             guard arguments.has(wait) || patience != nil else { return }
@@ -146,7 +147,7 @@ package enum AgreeTool: ToolCommand {
                     until: {
                         try await drain.begun()
                         service.say(
-                            "ends after the changes that have begun, within \(DurationText.format(drain.limit))")
+                            "finishing the changes in progress; exiting within \(DurationText.format(drain.limit))")
                     })
             }
         }
@@ -171,7 +172,7 @@ package enum AgreeTool: ToolCommand {
             do {
                 try await agreement.forget(status.id)
             } catch let error as ZooKeeperError where error.code == .notEmpty {
-                throw ToolFailure(error.message + (status.decision == nil ? "" : "; --participant frees one of it"))
+                throw ToolFailure(error.message + (status.decision == nil ? "" : "; --participant removes one"))
             }
         }
     }

@@ -8,19 +8,19 @@ import ConclaveTLS
 
 /// `conclave backup`: copies a server's logs and snapshots for point-in-time restore.
 package enum BackupTool: ToolCommand {
-    static let follow = OptionSpecification("--follow", short: "-f", help: "go on copying until the command is ended")
+    static let follow = OptionSpecification("--follow", short: "-f", help: "copy continuously until interrupted")
     static let keep = OptionSpecification(
         "--keep", value: "TIME",
-        help: "remove files that only moments older than this need, such as 30d (default: keep all)")
+        help: "remove restore points older than this, such as 30d (default: keep all)")
     static let logDirectory = OptionSpecification(
         "--log-dir", value: "DIRECTORY", offers: .directories, help: "the server's dataLogDir, if it has one")
     static let offline = OptionSpecification(
         "--offline", help: "do not ask the ensemble; new transactions of the newest epoch stay unconfirmed")
-    static let list = OptionSpecification("--list", help: "show which moments BACKUP can restore")
+    static let list = OptionSpecification("--list", help: "list the restore points in BACKUP")
     static let verify = OptionSpecification("--verify", help: "read all of BACKUP and check checksums and digests")
     static let status = OptionSpecification(
-        "--status", help: "only tell how old the last restorable moment of BACKUP is")
-    static let maximumLag = OptionSpecification("--max-lag", value: "TIME", help: "with --status: fail if it is older")
+        "--status", help: "print the age of the latest restore point in BACKUP")
+    static let maximumLag = OptionSpecification("--max-lag", value: "TIME", help: "with --status: fail above this age")
     static let ignoreDigests = OptionSpecification(
         "--ignore-digests", help: "accept digest mismatches; checksums are still verified")
 
@@ -28,19 +28,20 @@ package enum BackupTool: ToolCommand {
         "backup", summary: "back up a server's history for point-in-time restore",
         usage: "[SOURCE] BACKUP [OPTIONS]",
         details: """
-            SOURCE is the data directory or the configuration file of a server of Conclave or Apache ZooKeeper, which may be \
-            running. It may also be the admin port of a server of Conclave, as http://HOST:PORT or https://HOST:PORT; that needs \
-            the super user. BACKUP is a folder; each run adds what is new. --list, --verify and --status take no SOURCE.
+            SOURCE is the data directory or configuration file of a Conclave or Apache ZooKeeper server, which may be \
+            running. It can also be a Conclave server's admin port, as http://HOST:PORT or https://HOST:PORT, which \
+            requires the super user's credentials. BACKUP is a folder to which each run adds the new data. --list, \
+            --verify and --status take no SOURCE.
 
-            A busy server removes old logs within seconds. Without --follow the backup then has gaps between its runs.
+            A busy server removes old logs within seconds, so use --follow to avoid gaps between runs.
 
-            Of an ensemble, back up any one member. The command asks --server which transactions are committed. Without \
-            --server and $CONCLAVE_SERVER it asks the server that the configuration file or the address names.
+            To back up an ensemble, back up any one member. The command asks --server or $CONCLAVE_SERVER which \
+            transactions are committed. By default it asks the server that the configuration file or URL names.
             """,
         options: [follow, keep, logDirectory, offline, list, verify, status, maximumLag, ignoreDigests]
             + ConnectionOptions.all,
         arguments: 1...2, offers: .files,
-        statuses: [(ExitCode.unreachable, "the files were copied, but the ensemble could not be asked")])
+        statuses: [(ExitCode.unreachable, "the files were copied, but the ensemble could not be reached")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         guard !arguments.positional.contains("") else { throw UsageError("the name of a folder is empty") }

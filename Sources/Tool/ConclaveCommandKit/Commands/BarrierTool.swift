@@ -18,12 +18,12 @@ package enum BarrierTool: ToolCommand {
         "--breaks",
         for: [
             "meet together":
-                "if a client leaves before all have come, the others fail; every client must use this option"
+                "fail if a client leaves before all have arrived; every client must use this option"
         ])
     static let identity = OptionSpecification(
         "--identity", value: "TEXT",
         for: [
-            "close meet together": "the name that others see (default: host name and process id)",
+            "close meet together": "name shown to other clients (default: host name and process id)",
             "count-down": "count only once for this name",
         ])
     static let quiet = OptionSpecification("--quiet", help: "print nothing")
@@ -36,30 +36,30 @@ package enum BarrierTool: ToolCommand {
             .init("open", "PATH", arguments: 1...1, help: "open the gate"),
             .init("pass", "PATH", arguments: 1...1, help: "wait while the gate is closed"),
             .init(
-                "meet", "PATH", arguments: 1...1, help: "wait until --count clients have come; then a new round begins"),
+                "meet", "PATH", arguments: 1...1, help: "wait for --count clients, then start a new round"),
             .init(
                 "together", "PATH -- COMMAND …", arguments: 2...Int.max, runsCommand: true,
-                help: "wait until --count clients have come, run COMMAND, and wait until all have finished"),
+                help: "wait for --count clients, run COMMAND, and wait until all of them have finished"),
             .init(
-                "count-down", "PATH", arguments: 1...1, help: "count once for the latch, and print how many are left"),
-            .init("await", "PATH", arguments: 1...1, help: "wait until --count clients have counted"),
+                "count-down", "PATH", arguments: 1...1, help: "count the latch down and print the remaining count"),
+            .init("await", "PATH", arguments: 1...1, help: "wait until --count clients have counted down"),
         ],
         details: """
-            A gate is closed while its node exists. It is Curator's DistributedBarrier and kazoo's Barrier.
+            A gate is closed while its node exists, like Curator's DistributedBarrier and kazoo's Barrier.
 
-            meet is a count barrier. Its node keeps the number of participants, so later clients can leave --count out.
+            meet is a count barrier. Its node stores the number of participants, so later clients can omit --count.
 
-            together is a double barrier, the same as Curator's DistributedDoubleBarrier and kazoo's DoubleBarrier. \
+            together is a double barrier, compatible with Curator's DistributedDoubleBarrier and kazoo's DoubleBarrier. \
             \(LockTool.jobs)
 
-            A latch stays open once all have counted.
+            A latch stays open once all participants have counted down.
 
               conclave barrier together /barriers/load --count 8 -- ./load-generator
               conclave barrier await /latches/loaded --count 12 --timeout 5m && ./start
             """,
         options: [count, timeout, breaks, identity, quiet, json] + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [
-            (ExitCode.notAcquired, "time ran out"), (ExitCode.holdLost, "a client left before all had come"),
+            (ExitCode.notAcquired, "the wait timed out"), (ExitCode.holdLost, "a client left before all had arrived"),
         ])
 
     private static let counting = ["together", "count-down", "await"]

@@ -9,31 +9,33 @@ package enum CertificatesTool: ToolCommand {
 
     static let host = OptionSpecification(
         "--host", value: "HOST[,HOST…]", repeats: true,
-        help: "make server-HOST.pem for one server with these names and addresses")
+        help: "create server-HOST.pem for a server with these names and addresses")
     static let client = OptionSpecification(
-        "--client", value: "NAME", repeats: true, help: "make client-NAME.pem with the identity x509:CN=NAME")
+        "--client", value: "NAME", repeats: true, help: "create client-NAME.pem with the identity x509:CN=NAME")
     static let days = OptionSpecification(
-        "--days", value: "COUNT", help: "how long these are valid (default: \(defaultDays))")
+        "--days", value: "COUNT", help: "validity of the new certificates in days (default: \(defaultDays))")
     static let revoke = OptionSpecification(
         "--revoke", value: "FILE", repeats: true, help: "add the certificate in this file to the list in ca-crl.pem")
 
     package static let specification = CommandSpecification(
         "certificates", summary: "create a CA, and issue and revoke certificates for TLS", usage: "DIRECTORY [OPTIONS]",
         details: """
-            For tests and small installations. Needs OpenSSL's library. The first call creates a CA for ten years: \
-            ca.pem is for every server and client, ca-key.pem must stay secret, because it can sign certificates.
+            This command is meant for tests and small installations, and requires the OpenSSL library. The first call \
+            creates a CA that is valid for ten years. Give ca.pem to every server and client, and keep ca-key.pem \
+            secret, because it can sign certificates.
 
-            Each other file contains a key and its certificate, and only you can read it. A file that exists is replaced: \
-            that renews it. Without --host, --client and --revoke they are server-localhost.pem and client-admin.pem.
+            Each server or client file contains a key and its certificate, and only you can read it. To renew one, \
+            issue it again. Without --host, --client or --revoke, you get server-localhost.pem and client-admin.pem.
 
-            ca-crl.pem has the CA and its revocation list (CRL): the trust store for servers with ssl.crl=true. \
-            Renewing revokes nothing, and --revoke needs the old file. In one call, revocation comes before renewal.
+            ca-crl.pem contains the CA and its revocation list (CRL), and is the trust store for servers with \
+            ssl.crl=true. Renewing does not revoke the old certificate, and --revoke needs the old file. If one call \
+            does both, it revokes first.
 
               conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
               conclave certificates keys --revoke keys/client-shop.pem --client shop
             """,
         options: [host, client, days, revoke], arguments: 1...1, offers: .directories,
-        statuses: [(ExitCode.failed, "there is no OpenSSL, or a file cannot be read or written")])
+        statuses: [(ExitCode.failed, "OpenSSL is not available, or a file cannot be read or written")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let days = try arguments.integer(days, in: 1...CertificateFolder.authorityDays) ?? defaultDays

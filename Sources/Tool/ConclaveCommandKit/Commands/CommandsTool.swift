@@ -6,35 +6,35 @@ import Recipes
 
 /// `conclave commands`: broadcasts commands to many clients and tracks their acknowledgements.
 package enum CommandsTool: ToolCommand {
-    static let json = OptionSpecification("--json", help: "print one JSON object a line")
+    static let json = OptionSpecification("--json", help: "print one JSON object per line")
     static let wait = OptionSpecification("--wait", for: ["publish": "wait until every client has acknowledged"])
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", for: ["publish wait": "wait at most this long (default: no limit)"])
     static let oldest = OptionSpecification(
         "--oldest", for: ["follow": "a new client begins with the oldest command, not with the next one"])
-    static let count = OptionSpecification("--count", value: "NUMBER", for: ["follow": "end after this many commands"])
+    static let count = OptionSpecification("--count", value: "NUMBER", for: ["follow": "exit after this many commands"])
     static let keep = OptionSpecification(
-        "--keep", value: "NUMBER", for: ["prune": "number of commands that stay (default: 1000)"])
+        "--keep", value: "NUMBER", for: ["prune": "number of commands to keep (default: 1000)"])
 
     package static let specification = CommandSpecification(
-        "commands", summary: "publish commands to clients and see who has carried them out",
+        "commands", summary: "broadcast commands to clients and track acknowledgements",
         actions: [
             .init("publish", "PATH TEXT", arguments: 2...2, help: "publish a command and print its number"),
             .init(
                 "status", "PATH [NUMBER]", arguments: 1...2,
-                help: "print who has carried out the commands, or one of them, and who has not"),
+                help: "print which clients have acknowledged each command, or only command NUMBER"),
             .init(
                 "wait", "PATH NUMBER", arguments: 2...2, help: "wait until every client has acknowledged the command"),
             .init(
                 "follow", "PATH CLIENT", arguments: 2...2,
-                help: "take part as the client of this name: print each command and acknowledge it"),
+                help: "join as CLIENT, then print and acknowledge each command"),
             .init("clients", "PATH", arguments: 1...1, help: "print the clients"),
             .init("withdraw", "PATH NUMBER", arguments: 2...2, help: "remove a command"),
             .init("prune", "PATH", arguments: 1...1, help: "remove all but the newest commands"),
-            .init("forget", "PATH CLIENT", arguments: 2...2, help: "remove a client, so that nobody waits for it"),
+            .init("forget", "PATH CLIENT", arguments: 2...2, help: "remove a client and stop waiting for it"),
         ],
         details: """
-            After an outage follow goes on with the first command that it has not acknowledged.
+            After an outage, follow resumes with the first command that it has not acknowledged.
 
               conclave commands publish /control "reload" --wait --timeout 1m
               conclave commands follow /control host-7 | while read -r line; do ./do "$line"; done

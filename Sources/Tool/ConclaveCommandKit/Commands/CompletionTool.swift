@@ -3,10 +3,9 @@ import ConclaveArguments
 /// `conclave completion`: prints a Tab completion script for a shell.
 package enum CompletionTool: ToolCommand {
     package static let specification = CommandSpecification(
-        "completion", summary: "print a script that lets bash, zsh or fish complete commands", usage: "bash|zsh|fish",
+        "completion", summary: "print a Tab completion script for bash, zsh or fish", usage: "bash|zsh|fish",
         details: """
-            With this script the Tab key completes commands, actions and options. Put one of these lines into the file that your \
-            shell reads when it starts:
+            The script completes commands, actions and options. Add one of these lines to your shell's startup file:
               source <(conclave completion bash)       # ~/.bashrc
               source <(conclave completion zsh)        # ~/.zshrc, after compinit
               conclave completion fish | source        # ~/.config/fish/config.fish

@@ -8,26 +8,26 @@ import Recipes
 package enum ConfigTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print each value as a JSON object with its version and time")
     static let latest = OptionSpecification(
-        "--latest", for: ["get": "never print a value that had been replaced before; fails without a quorum"])
+        "--latest", for: ["get": "use a linearizable read, which is never stale; fails without a quorum"])
     static let expect = OptionSpecification(
         "--expect", value: "VERSION",
-        for: ["set rollback": "only if this is the current version; 'none' if there must be no value yet"])
+        for: ["set rollback": "write only if this is the current version; 'none' requires that no value exists"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
-        for: ["watch": "end after this many values", "history": "print at most this many (default: 100)"])
+        for: ["watch": "exit after this many values", "history": "print at most this many (default: 100)"])
     static let history = OptionSpecification(
         "--history", value: "NUMBER",
         for: ["set rollback": "keep this many old versions; every publisher should give the same number"])
     static let output = OptionSpecification(
         "--output", value: "FILE", offers: .files,
-        for: ["get watch": "do not print the value; replace FILE by it, atomically"])
+        for: ["get watch": "atomically write the value to FILE instead of printing it"])
     static let timeLimit = OptionSpecification("--time-limit", value: "TIME", for: ["watch": StepCommand.timeLimitHelp])
     static let grace = OptionSpecification(
         "--grace", value: "TIME",
         for: ["watch": "time between SIGTERM and SIGKILL when COMMAND has to stop (default: 5s)"])
 
     package static let specification = CommandSpecification(
-        "config", summary: "get, set, watch or roll back a value of configuration",
+        "config", summary: "get, set, watch or roll back a configuration value",
         actions: [
             .init("get", "PATH", arguments: 1...1, help: "print the value"),
             .init(
@@ -36,7 +36,7 @@ package enum ConfigTool: ToolCommand {
             .init(
                 "watch", "PATH [-- COMMAND …]", arguments: 1...1, runsCommand: true,
                 help: "print the value, then each newer one; or run COMMAND for each"),
-            .init("history", "PATH", arguments: 1...1, help: "print the kept versions, the newest first"),
+            .init("history", "PATH", arguments: 1...1, help: "print the stored versions, newest first"),
             .init("rollback", "PATH VERSION", arguments: 2...2, help: "publish the value of VERSION again"),
             .init("answers", "PATH", arguments: 1...1, help: "print which subscriber has applied which version"),
         ],
@@ -44,10 +44,11 @@ package enum ConfigTool: ToolCommand {
             If values change faster than watch can print them, it skips some, but never the newest. history and rollback need \
             versions that were published with --history.
 
-            COMMAND runs at the start and after each change, one at a time, and after FILE has been written. It reads the value \
-            from its standard input. Values of up to about 100 KB are also in CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if \
-            they are text; the version is in CONCLAVE_VERSION. If COMMAND fails, that is reported, and it runs again for the next \
-            value. It counts as running until every program that it has started has ended, except for daemons.
+            COMMAND runs at startup and after each change, once FILE has been written. Runs never overlap, and each \
+            lasts until all its child processes except daemons have exited. COMMAND receives the value on standard \
+            input and its version in CONCLAVE_VERSION. Values of up to about 100 KB are also in CONCLAVE_VALUE_BASE64, \
+            and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure and continues with the \
+            next value.
 
               conclave config set /config/limits '{"rate": 100}'
               conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload

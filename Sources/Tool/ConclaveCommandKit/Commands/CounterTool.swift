@@ -7,27 +7,27 @@ import Recipes
 package enum CounterTool: ToolCommand {
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", for: ["add compare": "try at most this long (default: no limit)"])
-    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "end after this many numbers"])
+    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "exit after this many numbers"])
 
     package static let specification = CommandSpecification(
-        "counter", summary: "read and change a number that all clients share",
+        "counter", summary: "read and update a shared counter",
         actions: [
-            .init("get", "PATH", arguments: 1...1, help: "print the number; 0 if there is none"),
+            .init("get", "PATH", arguments: 1...1, help: "print the value, or 0 if the counter does not exist"),
             .init("add", "PATH [NUMBER]", arguments: 1...2, help: "add NUMBER (default: 1) and print the sum"),
-            .init("set", "PATH NUMBER", arguments: 2...2, help: "replace the number"),
+            .init("set", "PATH NUMBER", arguments: 2...2, help: "set the value"),
             .init(
                 "compare", "PATH EXPECTED NEW", arguments: 3...3,
-                help: "replace EXPECTED by NEW; if there is another number, print it and end with status 4"),
-            .init("watch", "PATH", arguments: 1...1, help: "print the number, then each newer one"),
+                help: "set the value to NEW if it is EXPECTED; otherwise print it and exit with status 4"),
+            .init("watch", "PATH", arguments: 1...1, help: "print the value, then each newer one"),
         ],
         details: """
-            The number is that of SharedCounter and of Curator's DistributedAtomicLong.
+            The counter is compatible with SharedCounter and Curator's DistributedAtomicLong.
 
               build=$(conclave counter add /counters/builds)
             """,
         options: [timeout, count] + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [
-            (ExitCode.notAcquired, "compare: there was another number; add, compare: time ran out")
+            (ExitCode.notAcquired, "compare found a different value, or add or compare timed out")
         ])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

@@ -9,21 +9,21 @@ package enum DataTool: ToolCommand {
     static let logDirectory = OptionSpecification(
         "--log-dir", value: "DIRECTORY", offers: .directories, help: "the server's dataLogDir, if it has one")
     static let whileRunning = OptionSpecification(
-        "--while-running", help: "record a decision although the server runs, as in a container; then restart it")
+        "--while-running", help: "record a decision while the server runs, as in a container; then restart it")
 
     package static let specification = CommandSpecification(
-        "data", summary: "show a data directory, and decide what becomes of its data", usage: "ACTION SERVER [OPTIONS]",
+        "data", summary: "inspect a data directory, and record recovery decisions", usage: "ACTION SERVER [OPTIONS]",
         actions: [
             .init("show", "SERVER", arguments: 1...1, help: "print the cluster id, the last zxid and its time"),
             .init(
                 Decision.continueAlone.rawValue, "SERVER", arguments: 1...1,
-                help: "let this member go on as the only server; its history replaces the ensemble's"),
+                help: "continue with this member as the only server; its history replaces the ensemble's"),
             .init(
                 Decision.giveUp.rawValue, "SERVER", arguments: 1...1,
                 help: "set this copy aside; a member then fetches the data from the other servers"),
             .init(
                 Decision.acceptLoss.rawValue, "SERVER", arguments: 1...1,
-                help: "go on with this copy although acknowledged writes may be missing from it"),
+                help: "continue with this copy although it may lack acknowledged writes"),
             .init("cancel", "SERVER", arguments: 1...1, help: "withdraw the decisions that have not taken effect yet"),
         ],
         details: """

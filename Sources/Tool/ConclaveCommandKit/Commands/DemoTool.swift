@@ -6,11 +6,10 @@ package enum DemoTool: ToolCommand {
     package static let specification = CommandSpecification(
         "demo", summary: "watch three servers and several clients work together", usage: "",
         details: """
-            Starts three servers on free ports, with their data in a temporary directory, and several clients. Shows and checks \
-            what happens when clients compete for a lock and one of them comes back too late, when a client is elected leader and dies, \
-            when the leader of the servers dies under load, when configuration changes, when clients generate ids at the same \
-            time, when the host of a scheduled job dies, when services commit together without their coordinator, and when all \
-            servers fail at once. Takes about ten seconds and leaves nothing behind.
+            Starts three servers on free ports, with their data in a temporary directory, and several clients. Then \
+            demonstrates and checks locking, fencing, leader election, server failover under load, configuration \
+            updates, unique ids, scheduled jobs, two-phase commit, and recovery after all servers crash. The demo \
+            takes about ten seconds and removes its files afterwards.
             """,
         statuses: [(ExitCode.failed, "one of the checks failed")])
 

@@ -6,22 +6,22 @@ import Recipes
 /// `conclave elect`: runs a command while this process is the elected leader.
 package enum ElectTool: ToolCommand {
     static let repeats = OptionSpecification(
-        "--repeat", help: "after losing leadership, compete again and run COMMAND again")
+        "--repeat", help: "after losing leadership, rejoin the election and run COMMAND again")
 
     package static let specification = CommandSpecification(
         "elect", summary: "leader election: run a command while this process is the leader",
         usage: "PATH [OPTIONS] -- COMMAND …",
         details: """
-            Waits until this process is elected at PATH, then runs COMMAND. Ends with the status of COMMAND. If the leadership \
-            is lost while COMMAND runs, COMMAND gets SIGTERM, and SIGKILL after the grace time. Then this process ends. With \
-            --repeat it competes again, also after an outage of any length.
+            Waits until this process is elected at PATH, runs COMMAND, and exits with its status. If leadership is \
+            lost, COMMAND gets SIGTERM, followed by SIGKILL after the grace period, and this process exits. With \
+            --repeat it rejoins the election instead, even after an outage of any length.
 
             \(LockTool.jobs)
 
             \(LockTool.cutOff)
 
-            COMMAND finds the number of its term in CONCLAVE_FENCING_TOKEN: each new leader gets a higher one. PATH is in \
-            CONCLAVE_LOCK_PATH. The candidates are those of MasterElection and of Curator's LeaderLatch.
+            COMMAND receives PATH in CONCLAVE_LOCK_PATH, and its term number, which increases with each leader, in \
+            CONCLAVE_FENCING_TOKEN. The election is compatible with MasterElection and Curator's LeaderLatch.
 
               conclave elect /masters/billing --repeat -- ./billing --node 7
             """,

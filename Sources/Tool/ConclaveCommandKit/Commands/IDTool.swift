@@ -11,7 +11,7 @@ package enum IDTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "id", summary: "generate unique ids", usage: "PATH [COUNT] [OPTIONS]",
-        details: "Prints COUNT numbers (default: 1), one a line. Each is greater than the one before.",
+        details: "Prints COUNT ids (default: 1) in increasing order, one per line.",
         options: [block] + ConnectionOptions.all, arguments: 1...2, statuses: ConnectionOptions.statuses)
 
     private static let countLimit = 1_000_000

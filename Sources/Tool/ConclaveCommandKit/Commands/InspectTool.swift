@@ -8,18 +8,18 @@ import Recipes
 package enum InspectTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print one JSON object")
     static let limit = OptionSpecification(
-        "--limit", value: "NUMBER", help: "print at most this many (default: 1000)")
+        "--limit", value: "NUMBER", help: "print at most this many entries (default: 1000)")
 
     package static let specification = CommandSpecification(
-        "inspect", summary: "show what a path is: a lock with its holders, a schedule, a queue …",
+        "inspect", summary: "show the recipe at a path, with its holders and waiters",
         usage: "PATH [OPTIONS]",
         details: """
-            Shows who holds and who waits at locks, semaphores and elections of Conclave, Curator and kazoo. How long they have \
-            been in the queue is right only if the clocks of this machine and of the servers agree. Of a schedule it shows the next \
-            time and the last runs, of an agreement who serves, of 'conclave once' whether the work is done.
+            Shows the holders and waiters of locks, semaphores and elections from Conclave, Curator and kazoo. Waiting \
+            times are accurate only if this machine's clock agrees with the servers'. Also shows a schedule's next and \
+            recent runs, an agreement's participants, and whether a 'conclave once' job is done.
 
-            Other recipes are told by the layout of their nodes; where two have the same, both are named. A path that does not \
-            exist is no failure: a lock that is free leaves no node.
+            Other recipes are recognised by their node layout; if two recipes share a layout, both are named. A path \
+            that does not exist is not an error, because a free lock leaves no node.
             """,
         options: [json, limit] + ConnectionOptions.all, arguments: 1...1, statuses: ConnectionOptions.statuses)
 

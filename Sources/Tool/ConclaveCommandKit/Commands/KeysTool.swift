@@ -3,12 +3,12 @@ import ConclaveServer
 
 /// `conclave keys`: every key of a server's configuration file.
 package enum KeysTool: ToolCommand {
-    static let markdown = OptionSpecification("--markdown", help: "the page of the manual")
+    static let markdown = OptionSpecification("--markdown", help: "print the keys as a Markdown page")
 
     package static let specification = CommandSpecification(
-        "keys", summary: "show what the keys of a configuration file do", usage: "[OPTIONS]",
+        "keys", summary: "list the keys of a server's configuration file", usage: "[OPTIONS]",
         details:
-            "Prints every key of Apache ZooKeeper's zoo.cfg and of Conclave, with its default and what a server does for it.",
+            "Prints every Apache ZooKeeper (zoo.cfg) and Conclave key, with its default and its effect.",
         options: [markdown], arguments: 0...0, statuses: [])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

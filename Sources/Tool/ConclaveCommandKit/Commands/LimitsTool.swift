@@ -5,7 +5,7 @@ import Recipes
 
 /// `conclave limits`: every limit with its default and the setting that changes it.
 package enum LimitsTool: ToolCommand {
-    static let markdown = OptionSpecification("--markdown", help: "print the page of the manual, with reasons")
+    static let markdown = OptionSpecification("--markdown", help: "print a Markdown page that includes the reasons")
 
     package static let specification = CommandSpecification(
         "limits", summary: "show the limits on sizes, counts and times", usage: "[OPTIONS]",
@@ -35,12 +35,12 @@ package enum LimitsPage {
     package static var markdown: [String] {
         var lines = [
             "# Limits", "",
-            "How large things may be, what happens beyond that, and what changes it.", "",
+            "This page lists each limit, what happens when it is exceeded, and the setting that changes it.", "",
             "## Overview",
             "",
-            "A server limits what it is sent, not what it answers. What it takes from a client fits into every later step: the "
-                + "packet to a leader, the transaction, the logs and snapshots of all servers. What would not fit is refused to "
-                + "the client that asked, and to nobody else.", "",
+            "A server limits the size of requests, not of replies. Any request that it accepts also fits into the "
+                + "packet to the leader, the transaction, and every server's logs and snapshots. A request that "
+                + "would not fit is rejected without affecting other clients.", "",
             "`conclave limits` prints the defaults; `conclave limits --markdown` prints this page.", "",
         ]
         lines += groups.map {

@@ -13,7 +13,7 @@ package enum LockTool: ToolCommand {
     static let shared = OptionSpecification("--shared", help: "take a shared (read) lock")
     static let exclusive = OptionSpecification("--exclusive", help: "take the write side of a read/write lock")
     static let identity = OptionSpecification(
-        "--identity", value: "TEXT", help: "the name that others see (default: host name and process id)")
+        "--identity", value: "TEXT", help: "name shown to other clients (default: host name and process id)")
     static let grace = OptionSpecification(
         "--grace", value: "TIME",
         help: "time between SIGTERM and SIGKILL when COMMAND has to stop (default: 5s; less if no server answers)")
@@ -22,45 +22,46 @@ package enum LockTool: ToolCommand {
         "--lock-delay", value: "TIME",
         help: "if this process loses the lock, the next holder waits this long (at most 1h)")
     static let revocable = OptionSpecification(
-        "--revocable", help: "stop COMMAND when somebody runs 'conclave revoke PATH'")
+        "--revocable", help: "allow 'conclave revoke PATH' to stop COMMAND")
     static let atLeast = OptionSpecification(
         "--at-least", value: "TIME",
         help:
-            "keep the lock at least this long, even if COMMAND ends sooner; choose more than the clocks of your hosts differ"
+            "hold the lock at least this long, even if COMMAND exits; must exceed your hosts' clock skew"
     )
     static let busyStatus = OptionSpecification(
         "--busy-status", value: "STATUS",
-        help: "exit status if somebody else holds it (default: \(ExitCode.notAcquired))")
+        help: "exit status if another client holds PATH (default: \(ExitCode.notAcquired))")
     static let quiet = OptionSpecification(
-        "--quiet", help: "do not report waiting, nor that somebody else holds it")
+        "--quiet", help: "do not report waiting, or that another client holds PATH")
 
     package static let specification = CommandSpecification(
-        "lock", summary: "run a command while a distributed lock is held", usage: "PATH [OPTIONS] -- COMMAND …",
+        "lock", summary: "run a command while holding a distributed lock", usage: "PATH [OPTIONS] -- COMMAND …",
         details: """
-            Waits for the lock at PATH, runs COMMAND and releases the lock. Ends with the status of COMMAND. If the lock is \
-            lost while COMMAND runs, COMMAND has to stop: it gets SIGTERM, and SIGKILL after the grace time. The lock is lost \
-            if no server answers in time, or if somebody deletes its node.
+            Acquires the lock at PATH, runs COMMAND, releases the lock, and exits with the status of COMMAND. The lock \
+            is lost if no server responds in time or if its node is deleted. COMMAND then gets SIGTERM, followed by \
+            SIGKILL after the grace period.
 
             \(jobs)
 
-            \(cutOff) --lock-delay adds to the time that is left.
+            \(cutOff) --lock-delay also gives COMMAND more time.
 
-            COMMAND finds these variables in its environment:
-              CONCLAVE_FENCING_TOKEN  a number that is higher for each new holder
+            COMMAND receives these environment variables:
+              CONCLAVE_FENCING_TOKEN  a number that increases with each new holder
               CONCLAVE_LOCK_PATH      PATH
               CONCLAVE_HELD           the locks that COMMAND runs under
 
-            Send the fencing token with every write, and let the receiver refuse lower ones. CONCLAVE_HELD keeps a nested \
-            'conclave lock' from waiting for itself: it fails at once.
+            Send the fencing token with every write, and have the receiver reject tokens lower than one it has seen. \
+            CONCLAVE_HELD lets a nested 'conclave lock' on the same lock fail immediately instead of deadlocking.
 
-            The lock is that of DistributedLock and of Curator's InterProcessMutex. With --shared or --exclusive it is that of \
-            ReadWriteLock and of Curator's InterProcessReadWriteLock. Curator's readers ignore plain locks; ours respect them.
+            The lock is compatible with DistributedLock and Curator's InterProcessMutex or, with --shared or \
+            --exclusive, with ReadWriteLock and Curator's InterProcessReadWriteLock. Conclave's readers wait for plain \
+            locks, but Curator's readers ignore them.
 
-            To run a job once a night in the whole cluster use 'conclave schedule', or this line in the crontab of every host:
+            To run a nightly job on only one host, use 'conclave schedule' or add this line to every host's crontab:
               0 3 * * *  conclave lock /locks/sweep --try --quiet --at-least 1m -- ./sweep.sh
 
-            Without --at-least, a host whose clock is two seconds behind would run a job of one second again. If this process \
-            ends while it only keeps the lock, the lock stays taken until its session ends (--session-timeout).
+            Without --at-least, a host whose clock is two seconds behind would repeat a one-second job. If this \
+            process is stopped while it waits out --at-least, the lock stays held until its session expires.
             """,
         form: .runsCommand,
         options: [
@@ -70,22 +71,22 @@ package enum LockTool: ToolCommand {
 
     /// The help paragraph on child processes, shared by all commands that run a user's command.
     static let jobs = """
-        COMMAND counts as running until every program that it has started has ended. These programs get the signals that are \
-        sent to this process, and they are ended if this process is killed. A program with a session of its own (setsid, a \
-        daemon) does not count.
+        COMMAND counts as running until all processes that it started have exited. They receive the signals sent to \
+        this process, and are terminated if this process is killed. Processes that start their own session (setsid, \
+        daemons) are exempt.
         """
 
     /// The help paragraph on how a job is stopped when no server responds. See ``JobDeadlines``.
     static let cutOff = """
-        If no server answers, COMMAND has ended before anybody else can take over: it gets SIGKILL just before the session can \
-        expire, and SIGTERM the grace time earlier. A grace time of more than a fifth of the session timeout is cut to that, so to \
-        2s by default (a fortieth with Apache's servers). For more, raise --session-timeout.
+        If no server responds, COMMAND is stopped before another client can take over: it gets SIGKILL just before the \
+        session can expire, and SIGTERM one grace period earlier. That period is capped at a fifth of the session \
+        timeout (2s by default), or a fortieth with Apache's servers. To allow more time, raise --session-timeout.
         """
 
     static let statuses: [(status: Int32, meaning: String)] = [
-        (ExitCode.notAcquired, "not acquired in time"),
-        (ExitCode.holdLost, "lost while COMMAND ran; COMMAND was stopped"),
-        (ExitCode.revoked, "somebody asked for it; COMMAND was stopped"),
+        (ExitCode.notAcquired, "PATH was not acquired in time"),
+        (ExitCode.holdLost, "the hold on PATH was lost; COMMAND was stopped"),
+        (ExitCode.revoked, "another client requested revocation; COMMAND was stopped"),
         (ExitCode.notExecutable, "COMMAND cannot be run"), (ExitCode.commandNotFound, "COMMAND was not found"),
     ]
 

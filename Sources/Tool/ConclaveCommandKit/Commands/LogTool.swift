@@ -9,13 +9,13 @@ package enum LogTool: ToolCommand {
         "--verbose", help: "print data and access control lists too")
     static let quiet = OptionSpecification("--quiet", help: "print only the summary")
     static let json = OptionSpecification(
-        "--json", help: "print one JSON object a line: each transaction, then the summary")
+        "--json", help: "print one JSON object per line: each transaction, then the summary")
 
     package static let specification = CommandSpecification(
-        "log", summary: "show what is in a transaction log, and check it for corruption", usage: "[OPTIONS] FILE",
+        "log", summary: "print a transaction log and check it for corruption", usage: "[OPTIONS] FILE",
         details: """
-            Prints a line for each transaction: zxid, time, session, cxid and what it has changed. FILE is a transaction log \
-            of Conclave or of Apache ZooKeeper (version-2/log.…). It is not changed.
+            Prints the zxid, time, session, cxid and change of each transaction. FILE is a Conclave or Apache \
+            ZooKeeper transaction log (version-2/log.…), and is not modified.
 
             An unfinished write at the end of a log does not count as corruption: a server removes it when it starts.
             """,

@@ -6,11 +6,11 @@ import Recipes
 
 /// `conclave members`: lists, watches or joins a group.
 package enum MembersTool: ToolCommand {
-    static let json = OptionSpecification("--json", help: "print one JSON object a line")
+    static let json = OptionSpecification("--json", help: "print one JSON object per line")
     static let count = OptionSpecification(
-        "--count", value: "NUMBER", for: ["watch health": "end after this many lines"])
+        "--count", value: "NUMBER", for: ["watch health": "exit after this many lines"])
     static let payload = OptionSpecification(
-        "--payload", value: "TEXT", takesBytes: true, for: ["join": "text that others see beside the name"])
+        "--payload", value: "TEXT", takesBytes: true, for: ["join": "text to publish with the member's name"])
     static let party = OptionSpecification("--party", for: ["join": "create the kind of node that kazoo's Party uses"])
     static let beat = OptionSpecification("--beat", value: "TIME", for: ["join": "send a heartbeat this often"])
     static let timeout = OptionSpecification(
@@ -30,12 +30,12 @@ package enum MembersTool: ToolCommand {
                 help: "print the members, then a line for each one that joins, leaves or changes"),
             .init(
                 "health", "PATH", arguments: 1...1,
-                help: "print who is alive, suspect or dead, then each change of that"),
-            .init("join", "PATH NAME", arguments: 2...2, help: "make NAME a member until this process ends"),
+                help: "print whether each member is alive, suspect or dead, then each change of state"),
+            .init("join", "PATH NAME", arguments: 2...2, help: "make NAME a member until this process exits"),
         ],
         details: """
             health judges members by their heartbeats if you give --suspect-after or --dead-after. Without them a member is \
-            dead when its session has ended. watch, health and join go on after an outage.
+            dead when its session has ended. watch, health and join resume after an outage.
 
             Groups of Curator (GroupMember) and kazoo (Party) work too.
 
@@ -45,7 +45,7 @@ package enum MembersTool: ToolCommand {
         options: [json, count, payload, party, beat, timeout, suspect, dead] + ConnectionOptions.all,
         refusesIdleOptions: true,
         statuses: ConnectionOptions.statuses + [
-            (ExitCode.notAcquired, "join: another member kept the name until time ran out")
+            (ExitCode.notAcquired, "join: timed out because another member has the name")
         ])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

@@ -6,24 +6,25 @@ import Recipes
 /// `conclave once`: runs a command until it has succeeded once in the cluster.
 package enum OnceTool: ToolCommand {
     static let quiet = OptionSpecification(
-        "--quiet", help: "do not report waiting, nor that it is done or somebody else does it")
+        "--quiet", help: "do not report waiting, or that the job is already done or running elsewhere")
 
     package static let specification = CommandSpecification(
         "once", summary: "run a command, such as a migration, once in the cluster",
         usage: "PATH [OPTIONS] -- COMMAND …",
         details: """
-            Start the same line on several hosts. One runs COMMAND and the others wait. When COMMAND ends with status 0, that is \
-            recorded in the node PATH/done and all end with status 0. Later calls end with 0 at once.
+            Run the same command line on several hosts. One runs COMMAND while the others wait. Its success is \
+            recorded in the node PATH/done, and all hosts then exit with status 0. Later calls succeed immediately.
               conclave once /migrations/v42 -- ./migrate.sh && exec ./serve
 
-            If COMMAND fails, gets a signal through this process or loses its turn, nothing is recorded: this call ends with \
-            another status, and the next one tries. So COMMAND must be safe to run again. Delete PATH/done to have it run again.
+            If COMMAND fails, is interrupted through this process or loses its lock, nothing is recorded: this call \
+            fails, and the next waiter tries. COMMAND must therefore be safe to repeat. To run it again after a \
+            success, delete PATH/done.
 
             \(LockTool.jobs)
 
             \(LockTool.cutOff)
 
-            COMMAND finds CONCLAVE_FENCING_TOKEN in its environment: a number that is higher for each try.
+            COMMAND receives CONCLAVE_FENCING_TOKEN in its environment, a number that increases with each attempt.
             """,
         form: .runsCommand,
         options: [LockTool.timeout, LockTool.try_, LockTool.identity, LockTool.grace, LockTool.busyStatus, quiet]
@@ -33,7 +34,8 @@ package enum OnceTool: ToolCommand {
     private static let statuses: [(status: Int32, meaning: String)] = LockTool.statuses.filter {
         $0.status != ExitCode.revoked
     }.map {
-        $0.status == ExitCode.holdLost ? ($0.status, "lost while COMMAND ran, or its success may not be recorded") : $0
+        $0.status == ExitCode.holdLost
+            ? ($0.status, "the lock was lost while COMMAND ran, or its success may not be recorded") : $0
     }
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

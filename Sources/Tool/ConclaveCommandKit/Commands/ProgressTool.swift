@@ -7,21 +7,22 @@ import Recipes
 /// `conclave progress`: shows or reports the progress of workers.
 package enum ProgressTool: ToolCommand {
     static let json = OptionSpecification("--json", help: "print the workers and their totals as a JSON object")
-    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "end after this many reports"])
-    static let total = OptionSpecification("--total", value: "NUMBER", for: ["report": "number of units in all"])
+    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "exit after this many reports"])
+    static let total = OptionSpecification("--total", value: "NUMBER", for: ["report": "total units of work"])
 
     package static let specification = CommandSpecification(
-        "progress", summary: "show, watch or report how far workers are",
+        "progress", summary: "show, watch or report the progress of workers",
         actions: [
             .init("show", "PATH", arguments: 1...1, help: "print the workers and their totals"),
-            .init("watch", "PATH", arguments: 1...1, help: "print them, and again after each report"),
-            .init("report", "PATH WORKER", arguments: 2...2, help: "report for WORKER what the standard input says"),
+            .init("watch", "PATH", arguments: 1...1, help: "print the workers again after each report"),
+            .init("report", "PATH WORKER", arguments: 2...2, help: "publish WORKER's progress from standard input"),
             .init("clear", "PATH", arguments: 1...1, help: "remove workers that have finished or failed"),
         ],
         details: """
-            report reads lines such as "40 half way": 40 units are done, and others see the text. A line without a number only \
-            replaces the text. When the input ends, the worker has finished. If this process is interrupted before that, the \
-            worker has failed. While no server answers, report goes on reading, so that the work does not stop.
+            report reads lines such as "40 half way", which give the units done and a status text. A line without a \
+            number replaces only the text. The worker is marked as finished at the end of the input, or as failed if \
+            this process is interrupted first. During an outage, report keeps reading so that the worker is not \
+            blocked.
 
               ./import | conclave progress report /progress/import host-7 --total 10000
             """,

@@ -25,10 +25,10 @@ package enum QueueTool: ToolCommand {
             "list": "print at most this many (default: 1000)",
         ])
     static let lines = OptionSpecification(
-        "--lines", for: ["put": "make an item of each line of the standard input that is not empty"])
+        "--lines", for: ["put": "create one item for each non-empty line of standard input"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
-        for: ["take": "take this many items (default: 1)", "consume retry": "end after this many items"])
+        for: ["take": "take this many items (default: 1)", "consume retry": "exit after this many items"])
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME",
         for: ["put take": "wait at most this long for room or for an item: 500ms, 5s, 1m30s, 2h (default: no limit)"])
@@ -51,35 +51,36 @@ package enum QueueTool: ToolCommand {
             ),
             .init(
                 "consume", "PATH -- COMMAND …", arguments: 2...Int.max, runsCommand: true,
-                help: "run COMMAND for one item after the other"),
-            .init("list", "PATH", arguments: 1...1, help: "print the items, and who works on them"),
+                help: "run COMMAND for each item, one at a time"),
+            .init("list", "PATH", arguments: 1...1, help: "print the items and the consumers that have claimed them"),
             .init("size", "PATH", arguments: 1...1, help: "print the number of items"),
             .init(
                 "retry", "PATH", arguments: 1...1,
                 help: "put the items of PATH-dead back into the queue, and print how many there were"),
         ],
         details: """
-            COMMAND reads the item from its standard input. Items of up to about 100 KB are also in CONCLAVE_ITEM_BASE64, and in \
-            CONCLAVE_ITEM if they are text. CONCLAVE_DELIVERY says how often the item has been tried, CONCLAVE_FENCING_TOKEN \
-            contains a fencing token.
+            COMMAND receives the item on standard input. Items of up to about 100 KB are also in CONCLAVE_ITEM_BASE64, \
+            and in CONCLAVE_ITEM if they are text. CONCLAVE_DELIVERY holds the item's delivery count, and \
+            CONCLAVE_FENCING_TOKEN holds a fencing token.
 
-            If COMMAND ends with status 0, the item is done. If it fails, or if this process dies, the item is tried again, \
-            here or on another machine. After a failure it first waits for 1 s, then for 4, 16 and 64 s. An item that has \
-            failed too often goes to the queue PATH-dead.
+            If COMMAND exits with status 0, the item is removed. If COMMAND fails or this process dies, the item is \
+            redelivered to any consumer. Retries after failures are delayed by 1, 4, 16 and 64 seconds. An item that \
+            fails too often moves to the dead-letter queue PATH-dead.
 
             \(LockTool.cutOff)
 
               conclave queue put /queues/mail --lines < addresses
               conclave queue consume /queues/mail -- sh -c 'send-mail "$CONCLAVE_ITEM"'
 
-            The nodes are those of DistributedQueue, PriorityQueue and DelayQueue. The last two have the same nodes as Curator's.
+            The queues are compatible with DistributedQueue, PriorityQueue and DelayQueue, and the last two with \
+            Curator.
             """,
         options: [
             form, priority, delay, layout, limit, lines, count, timeout, try_, deliveries, grace, LockTool.identity,
             json,
         ]
             + ConnectionOptions.all,
-        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "there was no item, or no room, in time")])
+        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "timed out waiting for an item or for room")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let action = arguments.action

@@ -25,9 +25,9 @@ package enum QuorumTool: ToolCommand {
     package static let specification = CommandSpecification(
         "quorum", summary: "run an ensemble of server processes on this machine", usage: "[OPTIONS]",
         details: """
-            Starts several server processes, which listen on 127.0.0.1. Prints "serving clients on HOST:PORT,HOST:PORT,…" \
-            when all of them are ready; clients connect to these addresses. Ctrl-C or SIGTERM stops the servers one after the \
-            other, a second Ctrl-C at once. No server outlives this command.
+            Starts several server processes on 127.0.0.1. When all are ready, prints "serving clients on \
+            HOST:PORT,HOST:PORT,…" with the addresses for clients. Ctrl-C or SIGTERM stops the servers in order, and a \
+            second Ctrl-C kills them immediately. No server outlives this command.
 
             The directory DIRECTORY/N contains the data of server N, its configuration (zoo.cfg) and its log (server.log). \
             'conclave server DIRECTORY/N/zoo.cfg' starts this server by hand.
@@ -47,7 +47,7 @@ package enum QuorumTool: ToolCommand {
         let voters = try arguments.integer(servers, in: 1...limit) ?? 3
         let others = try arguments.integer(observers, in: 0...limit) ?? 0
         guard voters + others <= limit else {
-            throw UsageError("--servers and --observers may be \(limit) together, not \(voters + others)")
+            throw UsageError("--servers and --observers may total at most \(limit), not \(voters + others)")
         }
         let base = try arguments.integer(basePort, in: 0...QuorumPlan.maximumBasePort) ?? 2181
         let certificates = try arguments.text(tls).map(certificates(in:))

@@ -12,36 +12,38 @@ package enum RestoreTool: ToolCommand {
             "\"2026-03-01 14:05:09\" (local, or with UTC or +01:00), other usual forms, \"10m ago\", 0x100000a3f or latest (default)"
     )
     static let servers = OptionSpecification(
-        "--servers", value: "COUNT|IDS", help: "make an ensemble: DIRECTORY/1 to DIRECTORY/COUNT, or ids such as 1,2,5")
+        "--servers", value: "COUNT|IDS",
+        help: "restore an ensemble into DIRECTORY/1 to DIRECTORY/COUNT, or with ids such as 1,2,5")
     static let ids = OptionSpecification(
         "--ids", value: "PATH", repeats: true,
-        help: "counters at and below PATH give out ids in blocks and must not go back; \"none\" if all counters go back"
+        help: "do not roll back the id counters at and below PATH; \"none\" rolls back all counters"
     )
     static let margin = OptionSpecification(
         "--margin", value: "COUNT",
         help:
-            "sequence numbers that a node may have given out since the backup ended (default: \(RestoreOrder().margin))"
+            "sequence numbers to skip, to cover those issued after the backup (default: \(RestoreOrder().margin))"
     )
-    static let above = OptionSpecification("--above", value: "TOKEN", help: "make new tokens greater than this one too")
+    static let above = OptionSpecification("--above", value: "TOKEN", help: "make new fencing tokens exceed TOKEN too")
     static let unconfirmed = OptionSpecification(
-        "--unconfirmed", help: "also take transactions that are not known to be committed")
+        "--unconfirmed", help: "also restore transactions that are not known to be committed")
     static let skipDamage = OptionSpecification(
         "--skip-damage", help: "skip corrupt files after the restore point; --margin has to cover their numbers")
     static let readOnly = OptionSpecification(
         "--read-only",
         help: "do not record high-water marks in BACKUP; the next restore from it needs --above and --margin")
     static let dryRun = OptionSpecification(
-        "--dry-run", short: "-n", help: "tell what would be restored; write nothing")
+        "--dry-run", short: "-n", help: "show what would be restored without writing anything")
 
     package static let specification = CommandSpecification(
         "restore", summary: "restore a server or an ensemble to a point in time",
         usage: "BACKUP DIRECTORY [OPTIONS]",
         details: """
             Writes the data directory of one server, or with --servers one for each member of an ensemble. It never overwrites \
-            data. 'conclave backup --list' shows the moments.
+            data. 'conclave backup --list' shows the available restore points.
 
-            All sessions end, with their ephemeral nodes. Tokens and sequence numbers go on above those in the backup and those of \
-            earlier restores from it, with a margin. Stop the old servers, and wait one session timeout before you start the new ones.
+            All sessions and ephemeral nodes are removed. Fencing tokens and sequence numbers continue, with a margin, \
+            above those in the backup and in earlier restores from it. Stop the old servers, and wait one session \
+            timeout before you start the new ones.
             """,
         options: [
             to, servers, ids, margin, above, unconfirmed, skipDamage, BackupTool.ignoreDigests, readOnly, dryRun,
@@ -70,7 +72,7 @@ package enum RestoreTool: ToolCommand {
                 return !isDry
             }
         } catch let error as StorageError where error.code == .gap {
-            let hint = hasUnconfirmed ? ["--unconfirmed also takes what may never have been committed"] : []
+            let hint = hasUnconfirmed ? ["--unconfirmed also restores possibly uncommitted transactions"] : []
             throw ToolFailure((["\(error)"] + MomentText.lines(catalog) + hint).joined(separator: "\n"))
         }
         var rows = rows(report, limit: isDry ? .max : pathLimit)

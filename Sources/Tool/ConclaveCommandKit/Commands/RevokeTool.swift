@@ -6,14 +6,14 @@ import Recipes
 /// `conclave revoke`: asks the holders of a lock or semaphore to release it.
 package enum RevokeTool: ToolCommand {
     package static let specification = CommandSpecification(
-        "revoke", summary: "ask whoever holds a lock or a lease to give it up", usage: "PATH [OPTIONS]",
+        "revoke", summary: "ask the holders of a lock or lease to release it", usage: "PATH [OPTIONS]",
         details: """
-            Asks every holder at PATH, as Curator's Revoker does, and prints whom it has asked. The holders decide what to do: \
-            'conclave lock --revocable' stops its command. A Swift program waits for revocationRequested(), a Java program \
-            uses makeRevocable. An election is refused, because no leader listens for the request.
+            Sends a revocation request to every holder at PATH, as Curator's Revoker does, and prints their names. \
+            Holders must opt in: 'conclave lock --revocable' stops its command, a Swift program awaits \
+            revocationRequested(), and a Java program uses makeRevocable. The leader of an election cannot be revoked.
             """,
         options: ConnectionOptions.all, arguments: 1...1,
-        statuses: ConnectionOptions.statuses + [(ExitCode.failed, "nobody holds it, or PATH is an election")])
+        statuses: ConnectionOptions.statuses + [(ExitCode.failed, "PATH has no holder, or is an election")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 0, allowsRoot: true)

@@ -8,13 +8,13 @@ import Recipes
 /// `conclave schedule ACTION`: inspects and controls schedules without becoming a scheduler.
 enum ScheduleActions {
     private static let count = OptionSpecification(
-        "--count", value: "NUMBER", for: ["next": "print this many (default: 5)"])
+        "--count", value: "NUMBER", for: ["next": "print this many due times (default: 5)"])
     private static let after = OptionSpecification(
         "--after", value: "TIME", for: ["next": "begin after this time, such as 2027-03-28T00:00:00Z (default: now)"])
     private static let overdueAfter = OptionSpecification(
         "--overdue-after", value: "TIME",
-        for: ["status list": "a due time that has waited this long is overdue (default: 1m)"])
-    private static let json = OptionSpecification("--json", for: ["next status list": "print one JSON object a line"])
+        for: ["status list": "report a run as overdue once it is this late (default: 1m)"])
+    private static let json = OptionSpecification("--json", for: ["next status list": "print one JSON object per line"])
 
     static let options = [count, after, overdueAfter, json]
 
@@ -23,14 +23,14 @@ enum ScheduleActions {
         .init("list", "[PATH]", arguments: 0...1, help: "print the schedules at and below PATH (default: /)"),
         .init(
             "status", "PATH", arguments: 1...1,
-            help: "print the next time and the last runs; the exit status tells whether all is well"),
-        .init("run", "PATH", arguments: 1...1, help: "ask the scheduler on duty for a run now, also during a pause"),
-        .init("pause", "PATH", arguments: 1...1, help: "skip due times until resume; a run that has begun goes on"),
-        .init("resume", "PATH", arguments: 1...1, help: "end the pause"),
+            help: "print the next due time and recent runs; the exit status reports the schedule's health"),
+        .init("run", "PATH", arguments: 1...1, help: "request an immediate run, even if the schedule is paused"),
+        .init("pause", "PATH", arguments: 1...1, help: "skip due times until resumed; a run in progress continues"),
+        .init("resume", "PATH", arguments: 1...1, help: "resume a paused schedule"),
     ]
 
     static let statuses: [(status: Int32, meaning: String)] = [
-        (ExitCode.overdue, "status: a due time is overdue"), (ExitCode.unattended, "status: nobody is on duty"),
+        (ExitCode.overdue, "status: a run is overdue"), (ExitCode.unattended, "status: no scheduler is active"),
         (ExitCode.lastRunFailed, "status: the last run has failed, was interrupted, or was skipped as too late"),
     ]
 
@@ -113,10 +113,10 @@ enum ScheduleActions {
         }
         if status.schedulers.isEmpty {
             if action == "run" {
-                console.errorLine("\(Tool.name) schedule: nobody is on duty; the run waits for a scheduler")
+                console.errorLine("\(Tool.name) schedule: no scheduler is active; the run will wait for one")
             }
         } else if !status.isControlled, action != "resume" {
-            throw ToolFailure("it is noted, but the scheduler on duty is of an earlier release and ignores it")
+            throw ToolFailure("the request was saved, but the active scheduler is an earlier release that ignores it")
         }
         return ExitCode.success
     }

@@ -10,13 +10,13 @@ package enum ScheduleTool: ToolCommand {
         "--zone", value: "NAME", help: "time zone of TIMES, such as Europe/Berlin (default: UTC, on every host)")
     static let missed = OptionSpecification(
         "--missed", value: "RULE", offers: .words(["join", "catch-up", "skip"]),
-        help: "times that have passed without a run: join them into one run (default), catch-up each, or skip them")
+        help: "how to handle missed runs: join them into one (default), catch-up on each, or skip them")
     static let late = OptionSpecification(
         "--late", value: "TIME",
         help: "how late a run, or another attempt at it, may begin with catch-up (default: 7d) or skip (default: 1m)")
     static let overrun = OptionSpecification(
         "--overrun", value: "RULE", offers: .words(["delay", "skip"]),
-        help: "times that come while COMMAND runs: delay them (default) or skip them")
+        help: "how to handle runs that fall due while COMMAND is running: delay (default) or skip")
     static let attempts = OptionSpecification(
         "--attempts", value: "NUMBER",
         help: "start a run up to this many times if its host dies or is stopped meanwhile (default: 1)")
@@ -24,11 +24,11 @@ package enum ScheduleTool: ToolCommand {
     static let drain = OptionSpecification(
         "--drain", value: "TIME",
         help:
-            "after a signal let COMMAND go on for at most this long; a second signal stops it (default: pass signals on)"
+            "after a signal, let COMMAND run this long or until a second signal (default: forward signals)"
     )
     static let handOver = OptionSpecification(
         "--hand-over-after", value: "NUMBER",
-        help: "give the duty to another host after this many failures in a row; 0 for never (default: 3)")
+        help: "hand over to another host after this many consecutive failures; 0 for never (default: 3)")
 
     /// The options that apply only when running as a scheduler, and not to any of the actions.
     private static let serving = [
@@ -39,8 +39,8 @@ package enum ScheduleTool: ToolCommand {
         "schedule", summary: "run a command on a cron schedule, once in the cluster",
         usage: "TIMES PATH [OPTIONS] -- COMMAND …",
         details: """
-            Start the same line on several hosts. One of them is on duty and runs COMMAND at each due time; another takes over \
-            when it is gone. Goes on after failures of COMMAND and after outages, until a signal ends it.
+            Run the same command line on several hosts. One is the active scheduler and runs COMMAND at each due time, \
+            and another takes over if it dies. Schedulers survive failed runs and outages, and stop on a signal.
 
             TIMES is a cron expression in quotes: minute, hour, day, month and weekday, with seconds in front if there are six. \
             CRON_TZ=ZONE may precede it. It may also be a short form such as @daily, or an interval. Intervals count from \
@@ -53,12 +53,12 @@ package enum ScheduleTool: ToolCommand {
 
             \(LockTool.cutOff)
 
-            COMMAND is stopped if the duty is lost. It finds these variables in its environment:
-              CONCLAVE_FENCING_TOKEN  a number that is higher for each run
+            COMMAND is stopped if this scheduler is no longer the active one. It receives these environment variables:
+              CONCLAVE_FENCING_TOKEN  a number that increases with each run
               CONCLAVE_DUE            the due time, in seconds since 1970
-              CONCLAVE_DUE_MS         the same in milliseconds
-              CONCLAVE_FIRST_DUE      the first of the times that were joined
-              CONCLAVE_ATTEMPT        1, or more for a run that is repeated
+              CONCLAVE_DUE_MS         the due time, in milliseconds since 1970
+              CONCLAVE_FIRST_DUE      the earliest due time, if missed runs were joined
+              CONCLAVE_ATTEMPT        the attempt number, starting at 1
               CONCLAVE_MANUAL         1 after 'conclave schedule run', else 0
             """,
         form: .runsCommand, besides: ScheduleActions.all,

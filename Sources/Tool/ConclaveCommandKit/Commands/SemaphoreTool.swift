@@ -17,19 +17,20 @@ package enum SemaphoreTool: ToolCommand {
         "--permits", value: "NUMBER", help: "number of leases to take (default: 1)")
 
     package static let specification = CommandSpecification(
-        "semaphore", summary: "run a command while a lease of a semaphore is held",
+        "semaphore", summary: "run a command while holding a semaphore lease",
         usage: "PATH --limit NUMBER [OPTIONS] -- COMMAND …",
         details: """
-            Waits for a free lease of the semaphore at PATH, runs COMMAND and returns the lease. Ends with the status of \
-            COMMAND. If the lease is lost while COMMAND runs, COMMAND gets SIGTERM, and SIGKILL after the grace time. COMMAND \
-            finds a fencing token in CONCLAVE_FENCING_TOKEN and PATH in CONCLAVE_LOCK_PATH.
+            Acquires a lease of the semaphore at PATH, runs COMMAND, releases the lease, and exits with the status of \
+            COMMAND. If the lease is lost, COMMAND gets SIGTERM, followed by SIGKILL after the grace period. COMMAND \
+            receives a fencing token in CONCLAVE_FENCING_TOKEN and PATH in CONCLAVE_LOCK_PATH.
 
             \(LockTool.jobs)
 
             \(LockTool.cutOff)
 
-            The leases are those of DistributedSemaphore and of Curator's InterProcessSemaphoreV2. The limit's node is that of Curator's \
-            SharedCount.
+            The semaphore is compatible with DistributedSemaphore and Curator's InterProcessSemaphoreV2, and the limit \
+            node with Curator's SharedCount. The first example allows four concurrent imports in the cluster, and the \
+            second changes a shared limit:
 
             At most four imports at the same time in the whole cluster, and a limit that can be changed for all:
               conclave semaphore /imports --limit 4 -- ./import.sh file-17

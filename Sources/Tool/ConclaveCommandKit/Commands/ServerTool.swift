@@ -20,14 +20,14 @@ package enum ServerTool: ToolCommand {
     static let verbose = OptionSpecification("--verbose", help: "write more details to the log")
     static let logFormat = OptionSpecification(
         "--log-format", value: "FORMAT", offers: .words(ServerOutput.Format.allCases.map(\.rawValue)),
-        help: "text, or json for one object a line (default: $\(formatVariable), or text)")
+        help: "text, or json for one object per line (default: $\(formatVariable), or text)")
     private static let formatVariable = "CONCLAVE_LOG_FORMAT"
 
     package static let specification = CommandSpecification(
         "server", summary: "run a server in the foreground", usage: "[CONFIG | --data-dir DIRECTORY] [OPTIONS]",
         details: """
             CONFIG is a configuration file with the keys of Apache ZooKeeper's zoo.cfg. The server reports every key that has \
-            no effect. The data directory may come from Apache ZooKeeper 3.8, and Apache's server can go on with it later.
+            no effect. The data directory may come from Apache ZooKeeper 3.8, and Apache's server can use it again later.
 
             If the file lists several servers (server.N), this server joins their ensemble. The file "myid" in its data \
             directory contains its number N.

@@ -10,9 +10,9 @@ package enum ServicesTool: ToolCommand {
     static let id = OptionSpecification(
         "--id", value: "ID", for: ["register": "name of the instance (default: a new UUID)"])
     static let meta = OptionSpecification(
-        "--meta", value: "KEY=VALUE", repeats: true, for: ["register": "add a detail about the instance"])
-    static let json = OptionSpecification("--json", help: "print one JSON object a line")
-    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "end after this many lists"])
+        "--meta", value: "KEY=VALUE", repeats: true, for: ["register": "add metadata to the instance"])
+    static let json = OptionSpecification("--json", help: "print one JSON object per line")
+    static let count = OptionSpecification("--count", value: "NUMBER", for: ["watch": "exit after this many lists"])
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME",
         for: ["register": "try at most this long (default: no limit)", "pick": "try at most this long (default: 5s)"])
@@ -22,7 +22,7 @@ package enum ServicesTool: ToolCommand {
         actions: [
             .init(
                 "register", "SERVICE ADDRESS[:PORT]", arguments: 2...2,
-                help: "register an instance until this process ends"),
+                help: "register an instance until this process exits"),
             .init(
                 "list", "[SERVICE]", arguments: 0...1,
                 help: "print the names of all services, or the instances of SERVICE"
@@ -34,7 +34,7 @@ package enum ServicesTool: ToolCommand {
             If register loses its session, it registers again with a new one. Put an IPv6 address with a port in brackets: \
             [2001:db8::1]:8080.
 
-            The nodes are those of Curator's ServiceDiscovery.
+            The registry is compatible with Curator's ServiceDiscovery.
 
               conclave services register orders 10.0.0.7:8080 --meta zone=b &
               curl "http://$(conclave services pick orders)/health"

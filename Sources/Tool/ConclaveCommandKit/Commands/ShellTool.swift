@@ -10,23 +10,23 @@ package enum ShellTool: ToolCommand {
         help: "accept a server that has lost its quorum; it only answers reads, and the data may be old")
 
     static let stopOnError = OptionSpecification(
-        "--stop-on-error", short: "-e", help: "end a script at the first command that fails, with its status")
+        "--stop-on-error", short: "-e", help: "stop a script at the first failed command, with its exit status")
 
     package static let specification = CommandSpecification(
         "shell", summary: "read and change nodes, with the commands of zkCli.sh",
         usage: "[OPTIONS] [COMMAND [ARGUMENTS]]",
         details: """
-            Without a command it is interactive: Tab completes commands and paths, the arrow keys bring back earlier lines, \
-            and events of watches appear above the line that you type. Your lines are kept in ~/.conclave_history, without \
-            credentials. If the standard input is not a terminal, each of its lines is run as a command, and the status is \
-            that of the last one. Empty lines and lines that begin with # do not count.
+            Without COMMAND, the shell is interactive: Tab completes commands and paths, the arrow keys recall earlier \
+            lines, and watch events appear above the prompt. The history is saved, without credentials, in \
+            ~/.conclave_history. If standard input is not a terminal, the shell runs each line as a command and exits \
+            with the status of the last. Empty lines and lines that begin with # are ignored.
 
-            With a command it runs that command:
+            With COMMAND, the shell runs that command and exits:
               conclave shell ls -R /
               conclave shell --server db1:2181,db2:2181/shop get -s /config/limits
 
-            As in zkCli.sh, a node that is created without an ACL is open to everybody, also with --auth digest:… . \
-            Name an ACL, or set --default-acl.
+            As in zkCli.sh, a node that is created without an ACL is open to all clients, even if you authenticate \
+            with a digest. To protect it, give an ACL or set --default-acl.
 
             'conclave shell help' lists the commands.
             """,

@@ -8,14 +8,14 @@ package enum SnapshotTool: ToolCommand {
     static let verbose = OptionSpecification(
         "--verbose", help: "print every node with its stat, the sessions and the access control lists")
     static let json = OptionSpecification(
-        "--json", help: "print one JSON object a line; with --verbose one for each node")
+        "--json", help: "print one JSON object per line; with --verbose one for each node")
 
     package static let specification = CommandSpecification(
-        "snapshot", summary: "show what is in a snapshot, and check it for corruption", usage: "[OPTIONS] FILE",
+        "snapshot", summary: "summarise a snapshot and check it for corruption", usage: "[OPTIONS] FILE",
         details: """
-            Prints the number of nodes, sessions and access control lists, the parts of the tree with the most data, and the \
-            digest. Verifies the checksums. FILE is a snapshot of Conclave or of Apache ZooKeeper (version-2/snapshot.…, also \
-            .gz and .snappy). It is not changed.
+            Verifies the checksums, and prints the numbers of nodes, sessions and ACLs, the largest subtrees and the \
+            digest. FILE is a Conclave or Apache ZooKeeper snapshot (version-2/snapshot.…, optionally .gz or .snappy), \
+            and is not modified.
             """,
         options: [verbose, json], arguments: 1...1, offers: .files,
         statuses: [(ExitCode.failed, "the snapshot is corrupt or cannot be read")])

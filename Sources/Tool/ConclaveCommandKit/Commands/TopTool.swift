@@ -10,26 +10,26 @@ import ConclaveTransport
 /// `conclave top`: an ensemble at a glance, live.
 package enum TopTool: ToolCommand {
     static let interval = OptionSpecification(
-        "--interval", value: "TIME", help: "time between two looks, at least 100ms (default: 1s)")
+        "--interval", value: "TIME", help: "time between polls, at least 100ms (default: 1s)")
     static let count = OptionSpecification(
-        "--count", value: "NUMBER", help: "end after this many looks (default: 1, on a terminal never)")
+        "--count", value: "NUMBER", help: "exit after this many polls (default: 1, or no limit on a terminal)")
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME", help: "wait at most this long for an answer (default: 2s)")
-    static let json = OptionSpecification("--json", help: "print one JSON object for each look")
+    static let json = OptionSpecification("--json", help: "print one JSON object for each poll")
 
     package static let specification = CommandSpecification(
-        "top", summary: "show live who leads, who lags and how busy the servers are", usage: "[OPTIONS]",
+        "top", summary: "monitor the servers' roles, replication lag and load", usage: "[OPTIONS]",
         details: """
-            Asks each server of --server, Conclave's or Apache's, with the four-letter words srvr and mntr. It needs no \
-            session and no quorum. Ctrl-C ends it.
+            Polls each Conclave or Apache ZooKeeper server in --server with the four-letter words srvr and mntr, which \
+            need neither a session nor a quorum. Press Ctrl-C to exit.
 
-            Rates need two looks. Watches, times of syncs, percentiles and recipes need mntr in \
-            4lw.commands.whitelist. A narrow terminal leaves out the least useful columns.
+            Rates appear after the second poll. Watch counts, sync times, percentiles and recipes require mntr in \
+            4lw.commands.whitelist. On a narrow terminal, the least useful columns are omitted.
             """,
         options: [
             interval, count, timeout, json, ConnectionOptions.server, ConnectionOptions.tlsAuthorities,
             ConnectionOptions.tlsCertificate, ConnectionOptions.tlsKey,
-        ], statuses: [(ExitCode.unreachable, "no server has answered the last look")])
+        ], statuses: [(ExitCode.unreachable, "no server responded to the last poll")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let pause = try arguments.duration(interval) ?? .seconds(1)

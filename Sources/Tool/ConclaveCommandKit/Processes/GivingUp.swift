@@ -12,7 +12,7 @@ struct GivingUp: Sendable {
     func run(_ body: @escaping @Sendable () async -> Void) async {
         guard await Patience.value(within: Self.limit, body) == nil else { return }
         console.errorLine(
-            "\(Tool.name): no server answers; \(path) is free for others when the session has ended, within its timeout"
+            "\(Tool.name): no server answers; \(path) will be released when the session expires"
         )
     }
 }

@@ -28,7 +28,7 @@ struct LeftoverNotice: Sendable {
     func text(_ programs: [ProcessEntry]) -> String {
         var names = programs.prefix(Self.nameLimit).map { "\($0.name) (\($0.id))" }.joined(separator: ", ")
         if programs.count > Self.nameLimit { names += " and \(programs.count - Self.nameLimit) more" }
-        let who = names.isEmpty ? "programs that it started work" : "still at work: \(names)"
+        let who = names.isEmpty ? "its child processes are still running" : "still running: \(names)"
         return "\(Tool.name): \(command) has ended, but \(consequence); \(who)"
     }
 }

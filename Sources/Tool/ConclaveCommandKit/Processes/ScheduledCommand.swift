@@ -32,7 +32,7 @@ struct ScheduledCommand: Sendable {
         let timers = [
             Task {
                 try await draining.over()
-                terminate("the time to drain is over")
+                terminate("the drain period has expired")
             },
             Task {
                 try await terminated.wait()
@@ -46,7 +46,7 @@ struct ScheduledCommand: Sendable {
             // A signal from the keyboard, such as Ctrl-C, cannot be deferred, because the terminal has already sent it
             // to the job.
             if let drain, !isKey {
-                if isFirst { service.say("ends after this run, within \(DurationText.format(drain))") }
+                if isFirst { service.say("exiting after this run, within \(DurationText.format(drain))") }
                 return draining.take()
             }
             signals.deliver(signal, isKey: isKey)

@@ -3,7 +3,7 @@ import ConclaveCore
 /// Runs the user's command for one step, such as applying a value or committing a change. It prints reminders while the
 /// step is slow, and stops the command when the task is cancelled.
 struct StepCommand: Sendable {
-    static let timeLimitHelp = "stop COMMAND after this time; it has failed then (default: no limit)"
+    static let timeLimitHelp = "stop COMMAND after this time and count it as failed (default: no limit)"
 
     /// The delay before the first reminder that a step is still running. The delay doubles after each reminder.
     private static let firstPause = Duration.seconds(10)

@@ -87,7 +87,7 @@ struct CertificateFolder {
     private func lock() throws -> DirectoryLock {
         do { return try DirectoryLock(path) } catch {
             guard case .inUse = error else { throw error }
-            throw SecurityError("another command revokes in \(path) at the moment; try again")
+            throw SecurityError("another command is revoking certificates in \(path); try again")
         }
     }
 

@@ -148,7 +148,7 @@ package struct QuorumMachine: Sendable {
     package mutating func graceOver(_ stage: Int) {
         guard phase == .stopping, stage == self.stage else { return }
         for server in servers where server.process != nil && isDue(server) {
-            warn("server \(server.id) does not end and is killed")
+            warn("server \(server.id) did not exit in time; killing it")
             actions.append(.signal(server.id, .kill))
         }
     }
@@ -165,7 +165,7 @@ package struct QuorumMachine: Sendable {
             return endIfAlone()
         }
         servers[index].isAwaitingRestart = true
-        tell("server \(id) is started again")
+        tell("restarting server \(id)")
         // Restart immediately after a long run. After early exits, back off for 0.5, 1, 2 and 4 seconds.
         actions.append(.startLater(id, milliseconds: count == 0 ? 0 : 250 << Int64(count)))
     }

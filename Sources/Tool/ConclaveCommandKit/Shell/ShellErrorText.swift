@@ -29,7 +29,7 @@ package enum ShellErrorText {
         case .relative: "Path must start with / character"
         case .endsWithSlash: "Path must not end with / character"
         case .emptyComponent: "Invalid path string \"\(path)\": two slashes in a row"
-        case .relativeComponent: "Invalid path string \"\(path)\": . and .. are no names"
+        case .relativeComponent: "Invalid path string \"\(path)\": . and .. are not valid names"
         case .forbiddenCharacter(let scalar):
             "Invalid path string: character U+\(String(scalar.value, radix: 16, uppercase: true)) is not allowed"
         case .notUTF8: "Invalid path string: not UTF-8"

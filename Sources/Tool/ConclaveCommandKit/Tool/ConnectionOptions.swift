@@ -9,25 +9,25 @@ package enum ConnectionOptions {
         help: "servers, as HOST:PORT[,HOST:PORT…][/CHROOT] (default: $CONCLAVE_SERVER, or else \(defaultServer))")
     package static let sessionTimeout = OptionSpecification(
         "--session-timeout", value: "TIME",
-        help: "session timeout to ask for (default: 10s); the servers may choose another one within their limits")
+        help: "requested session timeout (default: 10s); the servers may adjust it to their limits")
     package static let connectTimeout = OptionSpecification(
         "--connect-timeout", value: "TIME", help: "try to reach a server for at most this long (default: 5s)")
     package static let auth = OptionSpecification(
         "--auth", value: "SCHEME:CREDENTIAL", repeats: true,
         help: "digest:USER:PASSWORD, sasl:USER:PASSWORD or kerberos:SERVICE[:KEYTAB]; "
-            + "safer in $CONCLAVE_AUTH, which other users cannot see")
+            + "prefer $CONCLAVE_AUTH, which other users cannot see")
     static let tlsAuthorities = OptionSpecification(
         "--tls-ca", value: "FILE", offers: .files,
-        help: "use TLS and trust these CAs, or with \"system\" the system's (default: $CONCLAVE_TLS_CA)")
+        help: "use TLS and trust the CAs in FILE; \"system\" trusts the system's CAs (default: $CONCLAVE_TLS_CA)")
     static let tlsCertificate = OptionSpecification(
         "--tls-cert", value: "FILE", offers: .files,
         help: "use mutual TLS with this client certificate (default: $CONCLAVE_TLS_CERT)")
     static let tlsKey = OptionSpecification(
         "--tls-key", value: "FILE", offers: .files,
-        help: "its key, if that is in another file (default: $CONCLAVE_TLS_KEY); $CONCLAVE_TLS_PASSWORD decrypts it")
+        help: "private key, if not in --tls-cert (default: $CONCLAVE_TLS_KEY); $CONCLAVE_TLS_PASSWORD decrypts it")
     static let defaultACL = OptionSpecification(
         "--default-acl", value: "LIST",
-        help: "ACL of new nodes (default: $CONCLAVE_DEFAULT_ACL, or else only this identity, if there is one)")
+        help: "ACL of new nodes (default: $CONCLAVE_DEFAULT_ACL, or else private to the client's identity, if any)")
 
     package static let all = [
         server, sessionTimeout, connectTimeout, auth, tlsAuthorities, tlsCertificate, tlsKey, defaultACL,

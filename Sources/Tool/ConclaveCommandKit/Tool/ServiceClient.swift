@@ -4,7 +4,7 @@ import ConclaveCore
 
 /// The client for a long-running command. It reconnects after outages and reports them on standard error.
 struct ServiceClient: ClientInstruments {
-    static let quiet = OptionSpecification("--quiet", help: "report only what goes wrong")
+    static let quiet = OptionSpecification("--quiet", help: "report only warnings and errors")
 
     private let arguments: Arguments
     private let context: ToolContext

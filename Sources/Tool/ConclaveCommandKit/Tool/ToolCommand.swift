@@ -62,22 +62,22 @@ package enum ExitCode {
 
     /// The general meaning of each exit status, as shown in the help.
     package static let meanings: [(status: String, meaning: String)] = [
-        ("\(success)", "done"), ("\(failed)", "failed; the reason is on the standard error output"),
-        ("\(usage)", "wrong command line"),
+        ("\(success)", "success"), ("\(failed)", "failure; the reason is printed to standard error"),
+        ("\(usage)", "invalid command line"),
         ("\(unreachable)", "no server could be reached, or the connection was lost"),
         (
             "\(notAcquired)",
-            "a lock, a lease, an item or room was not available in time (--busy-status chooses another status)"
+            "timed out waiting for a lock, a lease, an item or room in a queue (see also --busy-status)"
         ),
         ("\(holdLost)", "the lock, lease or leadership was lost; COMMAND was stopped"),
-        ("\(revoked)", "somebody asked for the lock or lease; COMMAND was stopped"),
+        ("\(revoked)", "the lock or lease was revoked; COMMAND was stopped"),
         ("\(aborted)", "the proposed change was aborted"),
         (
             "\(overdue), \(unattended), \(lastRunFailed)",
-            "a schedule is overdue, has nobody on duty, or its last run has failed"
+            "a schedule is overdue (8), has no active scheduler (9), or failed its last run (10)"
         ),
         ("\(notExecutable)", "COMMAND cannot be run"), ("\(commandNotFound)", "COMMAND was not found"),
-        ("\(signal(0)) + N", "ended by signal N: 130 by Ctrl-C, 143 by SIGTERM"),
+        ("\(signal(0)) + N", "terminated by signal N: 130 for Ctrl-C, 143 for SIGTERM"),
         ("any other", "the status of COMMAND"),
     ]
 

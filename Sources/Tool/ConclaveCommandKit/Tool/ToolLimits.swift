@@ -4,7 +4,7 @@ import ConclaveCore
 enum ToolLimits {
     static let input = Limit(
         "standard input that is read whole, or one line of it", 268_435_456, .bytes,
-        beyond: "The command fails; nothing of it is sent.",
+        beyond: "The command fails without sending that input.",
         reason: "It is kept in memory until it is known to be complete.")
 
     static let all: [(title: String, limits: [Limit])] = [("Command-line tool", [input])]

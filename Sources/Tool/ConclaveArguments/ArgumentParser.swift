@@ -117,7 +117,7 @@ package struct ArgumentParser: Sendable {
         {
             throw UsageError("unknown action \"\(first)\"; did you mean \(meant)?")
         }
-        try refuseIdleOptions(arguments, of: "")
+        try rejectUnusedOptions(arguments, of: "")
         let count = arguments.positional.count
         if count < command.arguments.lowerBound {
             throw UsageError("too few arguments; expected: \(command.usage)")
@@ -160,11 +160,11 @@ package struct ArgumentParser: Sendable {
         if arguments.command == [], action.runsCommand {
             throw UsageError("the command to run is missing; write it after --")
         }
-        try refuseIdleOptions(arguments, of: name)
+        try rejectUnusedOptions(arguments, of: name)
     }
 
-    private func refuseIdleOptions(_ arguments: Arguments, of name: String) throws(UsageError) {
-        guard command.refusesIdleOptions else { return }
+    private func rejectUnusedOptions(_ arguments: Arguments, of name: String) throws(UsageError) {
+        guard command.rejectsUnusedOptions else { return }
         for option in command.options where arguments.has(option) && !option.belongs(to: name) {
             throw UsageError("\(option.name) is for \(option.actions.joined(separator: " and "))")
         }

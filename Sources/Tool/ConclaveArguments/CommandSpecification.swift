@@ -22,7 +22,7 @@ package struct CommandSpecification: Sendable {
     package let actions: [ActionSpecification]
     package let options: [OptionSpecification]
     /// Whether it is an error to give an action an option that does not apply to it. If not, the option is ignored.
-    package let refusesIdleOptions: Bool
+    package let rejectsUnusedOptions: Bool
     /// The allowed number of positional arguments. An action has its own range instead.
     package let arguments: ClosedRange<Int>
     /// The shell completions for positional arguments.
@@ -48,7 +48,7 @@ package struct CommandSpecification: Sendable {
         self.form = form
         actions = besides
         self.options = options + [.help]
-        refusesIdleOptions = true
+        rejectsUnusedOptions = true
         self.arguments = arguments
         self.offers = offers
         self.statuses = statuses
@@ -58,7 +58,7 @@ package struct CommandSpecification: Sendable {
     /// Creates a command whose first argument must name one of `actions`.
     package init(
         _ name: String, summary: String, usage: String = "ACTION PATH … [OPTIONS]", actions: [ActionSpecification],
-        details: String = "", options: [OptionSpecification] = [], refusesIdleOptions: Bool = false,
+        details: String = "", options: [OptionSpecification] = [], rejectsUnusedOptions: Bool = false,
         statuses: [(status: Int32, meaning: String)] = []
     ) {
         self.name = name
@@ -68,7 +68,7 @@ package struct CommandSpecification: Sendable {
         form = .mixed
         self.actions = actions
         self.options = options + [.help]
-        self.refusesIdleOptions = refusesIdleOptions
+        self.rejectsUnusedOptions = rejectsUnusedOptions
         arguments = 1...Int.max
         offers = .nothing
         self.statuses = statuses

@@ -102,7 +102,7 @@ struct ArgumentTests {
     }
 
     /// A command with actions: one takes a path, the other one a path and a command to run.
-    private func acting(refusesIdleOptions: Bool) -> CommandSpecification {
+    private func acting(rejectsUnusedOptions: Bool) -> CommandSpecification {
         CommandSpecification(
             "test", summary: "tests",
             actions: [
@@ -110,14 +110,14 @@ struct ArgumentTests {
                 .init("run", "PATH -- COMMAND …", arguments: 2...Int.max, runsCommand: true, help: "runs"),
             ],
             options: [json, OptionSpecification("--wait", for: ["take": "waits"])],
-            refusesIdleOptions: refusesIdleOptions)
+            rejectsUnusedOptions: rejectsUnusedOptions)
     }
 
     @Test("An action has its own arguments and options")
     func actions() throws {
-        func message(_ words: [String], refusesIdleOptions: Bool = true) -> String? {
+        func message(_ words: [String], rejectsUnusedOptions: Bool = true) -> String? {
             do {
-                _ = try ArgumentParser(acting(refusesIdleOptions: refusesIdleOptions)).parse(words)
+                _ = try ArgumentParser(acting(rejectsUnusedOptions: rejectsUnusedOptions)).parse(words)
                 return nil
             } catch {
                 return error.message
@@ -133,7 +133,7 @@ struct ArgumentTests {
         #expect(message(["run"]) == "too few arguments; expected: run PATH -- COMMAND …")
         #expect(message(["run", "/a"]) == "the command to run is missing; write it after --")
         #expect(message(["run", "/a", "ls", "--wait"]) == "--wait is for take")
-        #expect(message(["run", "/a", "ls", "--wait"], refusesIdleOptions: false) == nil)
+        #expect(message(["run", "/a", "ls", "--wait"], rejectsUnusedOptions: false) == nil)
     }
 
     @Test("Values are checked")

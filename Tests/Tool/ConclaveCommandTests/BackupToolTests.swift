@@ -71,7 +71,7 @@ struct BackupToolTests {
     @Test("Moments are zxids, ages, and times with or without a zone")
     func moments() {
         func read(_ text: String, local: (Int64) -> String = DateText.precise) -> String? {
-            (try? MomentText.parse(text, now: WallTime(milliseconds: 100_000), local: local)).map { "\($0)" }
+            (try? RestorePointText.parse(text, now: WallTime(milliseconds: 100_000), local: local)).map { "\($0)" }
         }
         #expect(read("0x1f") == "zxid(0x1f)" && read("1m ago") == "time(40000)")
         #expect(read("1970-01-02T00:00Z") == "time(86400000)" && read("1970-01-01 00:00:01.5-01:00") == "time(3601500)")

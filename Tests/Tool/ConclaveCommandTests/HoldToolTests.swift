@@ -121,7 +121,7 @@ struct HoldToolTests {
             try await client.ensurePath("/l")
             let first = try await others.create("/l/x-lock-", Array("host-7".utf8), mode: .ephemeralSequential)
             func line() async throws -> String {
-                WaitingLine.text(
+                WaitReporter.text(
                     "/l", try await Contenders(client, at: "/l").list(), session: client.sessionID)
             }
             #expect(try await line() == "waiting for /l: held by host-7")
@@ -133,7 +133,7 @@ struct HoldToolTests {
             try await others.delete(first.path)
             #expect(
                 try await line() == "waiting for /l: held by session \(others.sessionID), 1 in the queue before us")
-            #expect(WaitingLine.text("/l", [], session: client.sessionID) == "waiting for /l")
+            #expect(WaitReporter.text("/l", [], session: client.sessionID) == "waiting for /l")
             await client.close()
             await others.close()
         }

@@ -10,7 +10,7 @@ struct MomentTextTests {
 
     /// On a machine whose clock shows 19:20:22 CET then, and whose day is three days later.
     private func read(_ text: String) -> String? {
-        let moment = try? MomentText.parse(
+        let moment = try? RestorePointText.parse(
             text, now: WallTime(milliseconds: Self.second + 259_200_000),
             local: {
                 $0 / 1_000 == Self.second / 1_000 ? "2026-12-25 19:20:22.\(String(1_000 + $0 % 1_000).dropFirst())" : ""

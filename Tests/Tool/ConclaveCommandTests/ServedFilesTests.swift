@@ -90,7 +90,7 @@ import Testing
     func answers() throws {
         let bytes = Array("HTTP/1.1 200 OK\r\nContent-Length: 3\r\nZeros: 7\r\n\r\nabc".utf8)
         for cut in 0...bytes.count {
-            guard var answer = try HTTPAnswer(beginning: Array(bytes[..<cut])) else {
+            guard var answer = try AdminResponse(beginning: Array(bytes[..<cut])) else {
                 #expect(cut < bytes.count - 3)
                 continue
             }
@@ -100,7 +100,7 @@ import Testing
         }
         let long = "HTTP/1.1 200 " + String(repeating: "x", count: HTTPLimits.head.value)
         for text in ["imok", long, "HTTP/1.1 200 OK\r\nContent-Length: \(HTTPLimits.answer.value + 1)\r\n\r\n"] {
-            #expect(throws: HTTPAnswer.Failure.self) { try HTTPAnswer(beginning: Array(text.utf8)) }
+            #expect(throws: AdminResponse.Failure.self) { try AdminResponse(beginning: Array(text.utf8)) }
         }
     }
 }

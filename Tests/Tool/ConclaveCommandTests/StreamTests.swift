@@ -144,7 +144,9 @@ struct StreamTests {
     @Test("Empty lines and comments of a script say nothing, and only ASCII blanks divide words")
     func scripts() throws {
         #expect(
-            ["", " \t", "# get /a", "  #", "set /a #1"].map(ShellLine.saysNothing) == [true, true, true, true, false])
+            ["", " \t", "# get /a", "  #", "set /a #1"].map(ShellLine.isBlankOrComment) == [
+                true, true, true, true, false,
+            ])
         #expect(try ShellLine.split("set /a 10\u{A0}km\u{3000}x") == ["set", "/a", "10\u{A0}km\u{3000}x"])
     }
 }

@@ -38,7 +38,7 @@ enum AdminCommand: String, CaseIterable {
     var resets: Bool { [.resetConnections, .resetStatistics].contains(self) }
 
     /// Whether the command's response discloses sessions, paths, client addresses or settings.
-    var isTelling: Bool {
+    var isSensitive: Bool {
         [
             .configuration, .initialConfiguration, .environment, .systemProperties, .connections, .stats, .dump,
             .watches, .watchesByPath,

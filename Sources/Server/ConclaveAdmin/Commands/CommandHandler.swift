@@ -46,7 +46,7 @@ struct CommandHandler {
         throws(HTTPError)
     {
         let caller = try access.caller(request, connection)
-        if command.isTelling || command.resets { try access.requireTrust(caller, connection) }
+        if command.isSensitive || command.resets { try access.requireTrust(caller, connection) }
         // Refuse all browsers: over plain HTTP, their headers do not show whether an image tag on another site caused
         // the request.
         guard !command.resets || !request.isFromBrowser else {
@@ -58,7 +58,7 @@ struct CommandHandler {
             throw HTTPError(status, "This ZooKeeper instance is not currently serving requests")
         }
         let answer = { (object: JSONObject) in connection.respond(command.response(object)) }
-        func aside(_ job: @escaping AnswerJob) {
+        func onWorker(_ job: @escaping ResponseJob) {
             worker.run(
                 { command.response(try job()) },
                 failed: { connection.respond($0.response(command: command.rawValue)) }, then: connection.respond)
@@ -81,29 +81,30 @@ struct CommandHandler {
         case .resetStatistics:
             context.host.resetServerStatistics()
             answer([:])
-        case .environment: aside { JSONObject(AdminFacts.environment()) }
-        case .systemProperties: aside { JSONObject(AdminFacts.environment().sorted { $0.key < $1.key }) }
+        case .environment: onWorker { JSONObject(AdminFacts.environment()) }
+        case .systemProperties: onWorker { JSONObject(AdminFacts.environment().sorted { $0.key < $1.key }) }
         // Return the effective settings instead of the configuration file, which may contain passwords.
         case .initialConfiguration:
-            aside { [facts = context.facts] in
+            onWorker { [facts = context.facts] in
                 ["initial_configuration": WordCommands.configuration(facts, .measure(facts.configuration))]
             }
         case .dirs:
-            aside { [facts = context.facts] in
+            onWorker { [facts = context.facts] in
                 let disk = DiskUsage.measure(facts.configuration)
                 return ["datadir_size": disk.data.bytes, "logdir_size": disk.log.bytes]
             }
         case .lastSnapshot:
-            aside { [folder = context.configuration.snapshotFolder] in try SnapshotDownload(newestIn: folder).summary }
-        case .serverStatistics: aside(statistics())
+            onWorker { [folder = context.configuration.snapshotFolder] in try SnapshotDownload(newestIn: folder).summary
+            }
+        case .serverStatistics: onWorker(statistics())
         case .stats:
             let (statistics, connections) = (statistics(), try lists.connections(isBrief: true))
-            aside { try statistics().adding(connections()) }
-        case .connections: aside(try lists.connections(isBrief: false))
-        case .watchSummary: aside(lists.watchSummary())
+            onWorker { try statistics().adding(connections()) }
+        case .connections: onWorker(try lists.connections(isBrief: false))
+        case .watchSummary: onWorker(lists.watchSummary())
         case .watches, .watchesByPath:
-            try lists.watches(byPath: command == .watchesByPath, caller, to: (connection, aside))
-        case .dump: try lists.dump(caller, to: (connection, aside))
+            try lists.watches(byPath: command == .watchesByPath, caller, to: (connection, onWorker))
+        case .dump: try lists.dump(caller, to: (connection, onWorker))
         case .files: try serveFiles(request, caller, connection)
         case .snapshot, .restore:
             try access.requireSuperUser(for: command, request, caller)
@@ -152,7 +153,7 @@ struct CommandHandler {
         ]
     }
 
-    private func statistics() -> AnswerJob {
+    private func statistics() -> ResponseJob {
         let (server, counts, facts) = (context.server, context.server.statistics, context.facts)
         let sizes = { (last: Int, least: Int, most: Int) -> JSONObject in
             ["last_buffer_size": last, "min_buffer_size": least, "max_buffer_size": most]

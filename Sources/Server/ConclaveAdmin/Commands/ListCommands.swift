@@ -4,12 +4,12 @@ import ConclaveSystem
 import ConclaveTree
 
 /// A closure that builds a response on the worker thread, outside the event loop.
-typealias AnswerJob = @Sendable () throws -> JSONObject
+typealias ResponseJob = @Sendable () throws -> JSONObject
 
 /// The admin commands that list connections, watches or sessions, whose responses can be very large. The event loop
 /// applies the ACLs, and the worker thread sorts and formats the list.
 struct ListCommands {
-    typealias Answer = (connection: HTTPConnection, send: (@escaping AnswerJob) -> Void)
+    typealias Answer = (connection: HTTPConnection, send: (@escaping ResponseJob) -> Void)
 
     /// The maximum number of paths checked in one iteration of the event loop. Checking also stops after a millisecond,
     /// because deep paths cost more.
@@ -25,7 +25,7 @@ struct ListCommands {
         access = AdminAccess(context)
     }
 
-    func connections(isBrief: Bool) throws(HTTPError) -> AnswerJob {
+    func connections(isBrief: Bool) throws(HTTPError) -> ResponseJob {
         try requireFew(context.server.statistics.connections, "connections")
         let all = context.server.connections()
         return {
@@ -36,7 +36,7 @@ struct ListCommands {
         }
     }
 
-    func watchSummary() -> AnswerJob {
+    func watchSummary() -> ResponseJob {
         let watches = context.server.watches
         return {
             let summary = watches.summary

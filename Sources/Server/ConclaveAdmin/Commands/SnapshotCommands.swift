@@ -97,12 +97,12 @@ final class SnapshotCommands {
         var response = sends ? HTTPResponse(type: "application/octet-stream") : transfer.command.response([:])
         response.headers = [("last_zxid", "\(file.zxid)"), ("snapshot_size", "\(file.sizeBytes)")]
         guard sends else { return transfer.connection.respond(response) }
-        transfer.connection.beginAnswer(response, length: file.sizeBytes)
+        transfer.connection.beginResponse(response, length: file.sizeBytes)
         send(file, from: 0, to: transfer.connection)
     }
 
     private func send(_ file: SnapshotDownload, from offset: Int, to connection: HTTPConnection) {
-        guard offset < file.sizeBytes else { return connection.endAnswer() }
+        guard offset < file.sizeBytes else { return connection.endResponse() }
         // The response headers have been sent, so closing the connection early is the only way to signal a failure.
         worker.run(
             { try file.part(at: offset) }, failed: { _ in connection.close() },

@@ -7,7 +7,7 @@ import ConclaveWire
 
 /// Serves the console's web page and the API requests that the page makes.
 struct ConsoleHandler {
-    private static let writePatienceMilliseconds: Int64 = 10_000
+    private static let writeTimeoutMilliseconds: Int64 = 10_000
 
     private let context: AdminContext
     private let metrics: MetricsCollector
@@ -128,7 +128,7 @@ struct ConsoleHandler {
         }
         if operation == "end-session" {
             let session = try SessionPages.session(in: request)
-            return try SessionEnding(context: context, caller: caller, session: session).perform(connection)
+            return try SessionCloser(context: context, caller: caller, session: session).perform(connection)
         }
         guard caller.isSignedIn else { throw HTTPError(401, "sign in to change nodes") }
         if let action = RecipeHandler.Action(rawValue: String(operation)) {
@@ -188,7 +188,7 @@ struct ConsoleHandler {
 
     private func perform(_ request: ClientRequest, _ caller: AdminCaller, _ connection: HTTPConnection) {
         let write = context.host.beginWrite(request, of: caller)
-        let deadline = context.loop.now.advanced(byMilliseconds: Self.writePatienceMilliseconds)
+        let deadline = context.loop.now.advanced(byMilliseconds: Self.writeTimeoutMilliseconds)
         context.repeating(everyMilliseconds: 2) { [self] in
             let isAbandoned = context.loop.now >= deadline || !connection.isOpen
             guard let code = context.host.endWrite(write, abandoning: isAbandoned) else { return false }

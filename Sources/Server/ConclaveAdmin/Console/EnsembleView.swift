@@ -13,7 +13,7 @@ final class EnsembleView {
 
     private let context: AdminContext
     private let metrics: MetricsCollector
-    private let peers: PeerWatch
+    private let peers: PeerPoller
     /// The recent changes of this server's role, oldest first.
     private var changes = RingBuffer<(time: WallTime, event: ServerEvent)>()
     /// The load samples, oldest first. Each holds the uptime, the read count and the transaction count.
@@ -22,7 +22,7 @@ final class EnsembleView {
     init(_ context: AdminContext, _ metrics: MetricsCollector) {
         self.context = context
         self.metrics = metrics
-        peers = PeerWatch(loop: context.loop)
+        peers = PeerPoller(loop: context.loop)
     }
 
     /// Begins to sample the load, so that the curves show what happened before the page was opened.
@@ -113,7 +113,7 @@ final class EnsembleView {
         -> JSONObject
     {
         guard let status, status.zxid != nil, let own = context.configuration.port,
-            let (host, port) = PeerWatch.address(of: member, among: all.members, ownPort: own)
+            let (host, port) = PeerPoller.address(of: member, among: all.members, ownPort: own)
         else { return ["port": member.clientPort] }
         let console = status.admin.flatMap { admin -> String? in
             guard admin.servesConsole(at: host) else { return nil }

@@ -96,12 +96,12 @@ struct SessionPages {
         return ["total": total, "servers": servers, "isSuper": caller.isSuper]
     }
 
-    private func contact(of session: SessionID, _ report: SessionReport?) -> SessionContact? {
+    private func contact(of session: SessionID, _ report: SessionReport?) -> SessionConnection? {
         guard let report, let connection = report.connection else { return nil }
         let (moment, answered) = (context.host.moment, connection.statistics.lastResponse)
         let since = connection.since.milliseconds
         let idle = answered == .start ? moment.wall.milliseconds - since : moment.now.milliseconds(since: answered)
-        return SessionContact(
+        return SessionConnection(
             session: session, peer: connection.peer, since: since,
             timeoutMilliseconds: Int64(report.timeoutMilliseconds), requests: connection.statistics.received,
             idleMilliseconds: max(0, idle), watches: Int64(connection.watches))

@@ -13,7 +13,7 @@ struct SessionRow {
     let timeoutMilliseconds: Int64?
     let server: ServerID?
     let isHere: Bool
-    let contact: SessionContact?
+    let contact: SessionConnection?
     let identities: [String]?
     /// The session's ephemeral nodes, sorted by path. There are at most ``AuthorizedTreeView/rowLimit`` + 1.
     let nodes: [(path: NodePath, node: NodeIndex)]

@@ -35,7 +35,7 @@ final class HTTPConnection: ConnectionDelegate {
     private var decoder = HTTPDecoder()
     private var timer: TimerToken?
     private var wantsBody = true
-    private var awaitsLeave = false
+    private var expectsContinue = false
     private var closes = false
 
     init(_ socket: Socket, peer: SocketAddress?, tls: TLSEngine?, port: HTTPPort) throws(SystemError) {
@@ -59,12 +59,12 @@ final class HTTPConnection: ConnectionDelegate {
         guard response.body.count <= HTTPLimits.answer.value else {
             return respond(HTTPError(503, "the answer is longer than \(HTTPLimits.answer.value) bytes").response())
         }
-        beginAnswer(response, length: response.body.count)
-        send(response.body) { self.endAnswer() }
+        beginResponse(response, length: response.body.count)
+        send(response.body) { self.endResponse() }
     }
 
-    /// Sends the status line and headers. Call ``send(_:then:)`` and ``endAnswer()`` next.
-    func beginAnswer(_ response: HTTPResponse, length: Int) {
+    /// Sends the status line and headers. Call ``send(_:then:)`` and ``endResponse()`` next.
+    func beginResponse(_ response: HTTPResponse, length: Int) {
         closes = closes || decoder.isInBody
         link?.send(response.head(length: length, closes: closes))
     }
@@ -77,7 +77,7 @@ final class HTTPConnection: ConnectionDelegate {
         if link?.pendingBytes == 0 { next() } else { enter(.sending(then: next)) }
     }
 
-    func endAnswer() {
+    func endResponse() {
         onAbort = nil
         guard !closes else { return finish() }
         guard !decoder.isEmpty else { return enter(.awaitingRequest) }
@@ -90,8 +90,8 @@ final class HTTPConnection: ConnectionDelegate {
 
     /// Calls `reader` once, with the next part of the request body.
     func readBody(_ reader: @escaping (_ part: [UInt8], _ isLast: Bool) -> Void) {
-        if awaitsLeave { link?.send(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)) }
-        awaitsLeave = false
+        if expectsContinue { link?.send(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)) }
+        expectsContinue = false
         enter(.awaitingBody(reader))
         decode()
     }
@@ -142,7 +142,7 @@ final class HTTPConnection: ConnectionDelegate {
                 guard let request = try decoder.nextRequest() else { return }
                 wantsBody = request.method != "HEAD"
                 closes = closes || !request.keepsConnection
-                awaitsLeave = request["expect"]?.lowercased() == "100-continue"
+                expectsContinue = request["expect"]?.lowercased() == "100-continue"
                 enter(.handling)
                 port.handle(request, on: self)
             case .awaitingBody(let reader):
@@ -160,9 +160,9 @@ final class HTTPConnection: ConnectionDelegate {
     }
 
     private func abort() {
-        let told = onAbort
+        let callback = onAbort
         onAbort = nil
-        told?()
+        callback?()
     }
 
     private func finish() {

@@ -2,7 +2,7 @@
 struct HTTPRequest {
     let method: String
     let path: String
-    private let isOld: Bool
+    private let isHTTP10: Bool
     private var arguments: [(name: String, value: [UInt8])] = []
     /// The header values, keyed by lower-case name. The values of a repeated header are joined with commas.
     private var headers: [String: String] = [:]
@@ -12,8 +12,10 @@ struct HTTPRequest {
         guard words.count == 3, words[1].first == UInt8(ascii: "/"), words[2].starts(with: "HTTP/".utf8) else {
             throw HTTPError(400, "expected METHOD /PATH HTTP/1.1")
         }
-        isOld = String(bytes: words[2]) == "HTTP/1.0"
-        guard isOld || String(bytes: words[2]) == "HTTP/1.1" else { throw HTTPError(505, "this port speaks HTTP/1.1") }
+        isHTTP10 = String(bytes: words[2]) == "HTTP/1.0"
+        guard isHTTP10 || String(bytes: words[2]) == "HTTP/1.1" else {
+            throw HTTPError(505, "this port speaks HTTP/1.1")
+        }
         method = String(bytes: words[0])
         let target = words[1].prefix { $0 != UInt8(ascii: "?") }
         path = String(bytes: try Self.unescaped(target))
@@ -28,7 +30,7 @@ struct HTTPRequest {
 
     subscript(header: String) -> String? { headers[header] }
 
-    var keepsConnection: Bool { !isOld && self["connection"]?.lowercased().contains("close") != true }
+    var keepsConnection: Bool { !isHTTP10 && self["connection"]?.lowercased().contains("close") != true }
 
     func bytes(of argument: String) -> [UInt8]? { arguments.first { $0.name == argument }?.value }
     func texts(of argument: String) -> [String] {

@@ -16,13 +16,13 @@ final class Sampler<Value: Sendable> {
     /// The latest result, or `nil` until the first measurement has finished.
     private(set) var last: Value?
     private let loop: EventLoop
-    private let patienceMilliseconds: Int64
+    private let timeoutMilliseconds: Int64
     private let measure: @Sendable () -> Value
     private var state = State.idle
 
-    init(on loop: EventLoop, patienceMilliseconds: Int64 = 1_000, _ measure: @escaping @Sendable () -> Value) {
+    init(on loop: EventLoop, timeoutMilliseconds: Int64 = 1_000, _ measure: @escaping @Sendable () -> Value) {
         self.loop = loop
-        self.patienceMilliseconds = patienceMilliseconds
+        self.timeoutMilliseconds = timeoutMilliseconds
         self.measure = measure
     }
 
@@ -37,7 +37,7 @@ final class Sampler<Value: Sendable> {
             state = .measuring(timer, waiters: waiters)
         case .idle:
             guard start() else { return done() }
-            let end = SystemClock.now().advanced(byMilliseconds: patienceMilliseconds)
+            let end = SystemClock.now().advanced(byMilliseconds: timeoutMilliseconds)
             state = .measuring(loop.schedule(at: end) { [self] in enter(.overdue) }, waiters: [done])
         }
     }

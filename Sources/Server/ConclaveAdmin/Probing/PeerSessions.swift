@@ -20,7 +20,7 @@ final class PeerSessions {
     struct Listing {
         let server: ServerID
         var state: State
-        var contacts: [SessionID: SessionContact] = [:]
+        var contacts: [SessionID: SessionConnection] = [:]
     }
 
     /// The route at which a server lists its own connections.
@@ -48,7 +48,7 @@ final class PeerSessions {
         return members.filter { $0.id != report.myID }.map { member in
             let id = member.id
             guard let own = context.configuration.port,
-                let (host, port) = PeerWatch.address(of: member, among: members, ownPort: own)
+                let (host, port) = PeerPoller.address(of: member, among: members, ownPort: own)
             else { return Listing(server: id, state: .noAddress) }
             guard includesLoopback || !HostText.isLoopback(host) else { return Listing(server: id, state: .refused) }
             let age = answers[id].map { now.milliseconds(since: $0.time) } ?? .max
@@ -96,7 +96,7 @@ final class PeerSessions {
             for _ in 0..<Self.linesPerTurn {
                 let line = rest.prefix { $0 != UInt8(ascii: "\n") }
                 rest = rest.dropFirst(line.count + 1)
-                if let contact = SessionContact(line: line) { listing.contacts[contact.session] = contact }
+                if let contact = SessionConnection(line: line) { listing.contacts[contact.session] = contact }
             }
             if rest.isEmpty { keep(listing) }
             return rest.isEmpty

@@ -104,10 +104,10 @@ package final class WordProbe: ConnectionDelegate {
     }
 
     private func end(_ answer: Answer) {
-        guard let told = completion else { return }
+        guard let callback = completion else { return }
         if let timer { loop.cancel(timer) }
         link?.close()
         (completion, timer, link) = (nil, nil, nil)
-        told(answer)
+        callback(answer)
     }
 }

@@ -42,7 +42,7 @@ struct Recipe: Equatable {
     ///
     /// - Parameter wall: The current time, which decides which items of a queue are due.
     func standing(
-        _ view: AuthorizedTreeView, at wall: WallTime = WallTime(milliseconds: .max), census: QueueCensus? = nil
+        _ view: AuthorizedTreeView, at wall: WallTime = WallTime(milliseconds: .max), census: QueueStatistics? = nil
     ) -> Standing {
         guard let root = RecipeNode(at: path, view), let node = RecipeNode(at: folder, view) else { return Standing() }
         switch kind {

@@ -14,7 +14,7 @@ struct RecipePage {
 
     private static let chainLimit = 6
     private static let linkLimit = 16
-    private static let looksPerSlice = RecipeSurvey.stepsPerSlice / RecipeSurvey.stepsPerLook
+    private static let nodesPerSlice = RecipeSurvey.stepsPerSlice / RecipeSurvey.stepsPerNode
 
     private let subject: Subject
     private let mayChange: Bool
@@ -42,7 +42,7 @@ struct RecipePage {
             return nil
         }
         var looks = 0
-        while contestedDone < survey.contested.count, looks < Self.looksPerSlice {
+        while contestedDone < survey.contested.count, looks < Self.nodesPerSlice {
             looks += 3 * Recipe.sampleCount + addWaits(at: survey.contested[contestedDone], view)
             contestedDone += 1
         }
@@ -63,7 +63,7 @@ struct RecipePage {
         foundDone = max(foundDone, survey.found.sortedIndex { $0.folder < first })
         var (looks, next) = (0, String?.none)
         while foundDone < survey.found.count, next == nil {
-            guard looks < Self.looksPerSlice else { return nil }
+            guard looks < Self.nodesPerSlice else { return nil }
             let candidate = survey.found[foundDone]
             foundDone += 1
             looks += 1 + candidate.path.utf8.count / 16

@@ -13,9 +13,9 @@ struct RecipeSurvey {
         var longestWaitMilliseconds: Int64 = 0
     }
 
-    /// The work budget of one slice. Skipping a leaf costs one step, and examining a node costs ``stepsPerLook``.
+    /// The work budget of one slice. Skipping a leaf costs one step, and examining a node costs ``stepsPerNode``.
     static let stepsPerSlice = 8_192
-    static let stepsPerLook = 8
+    static let stepsPerNode = 8
 
     /// The totals for each kind in `RecipeKind.contended`.
     private(set) var totals: [RecipeKind: Total] = [:]
@@ -31,14 +31,14 @@ struct RecipeSurvey {
     private var contendedCount = 0
     /// The statistics of long queues, keyed by the queue's tree slot. These queues are added to the totals at the end,
     /// after the scan has visited all their items.
-    private var censuses: [UInt32: QueueCensus] = [:]
+    private var censuses: [UInt32: QueueStatistics] = [:]
     private var longQueues: [Recipe] = []
     private var slot = 0
 
     /// - Parameter filter: Selects the recipes that are kept in ``found``.
     init(keeping filter: RecipeFilter = RecipeFilter()) { self.filter = filter }
 
-    func census(of recipe: Recipe, _ view: AuthorizedTreeView) -> QueueCensus? {
+    func census(of recipe: Recipe, _ view: AuthorizedTreeView) -> QueueStatistics? {
         view.find(recipe.folder).flatMap { censuses[$0.rawValue] }
     }
 
@@ -48,11 +48,11 @@ struct RecipeSurvey {
         var steps = 0
         while steps < Self.stepsPerSlice {
             if slot < tree.slotCount {
-                if let node = tree.node(inSlot: slot) { steps += visit(node, view, at: wall) * Self.stepsPerLook }
+                if let node = tree.node(inSlot: slot) { steps += visit(node, view, at: wall) * Self.stepsPerNode }
                 slot += 1
             } else {
                 guard let queue = longQueues.popLast() else { return true }
-                steps += count(queue, view, at: wall) * Self.stepsPerLook
+                steps += count(queue, view, at: wall) * Self.stepsPerNode
             }
             steps += 1
         }
@@ -66,7 +66,7 @@ struct RecipeSurvey {
             guard let parent = view.tree.parent(of: index) else { return 0 }
             let name = view.tree.name(of: index)
             if view.tree.childCount(of: parent) > limit, let rank = ItemRank(name) {
-                censuses[parent.rawValue, default: QueueCensus()].count(index, rank, at: wall)
+                censuses[parent.rawValue, default: QueueStatistics()].count(index, rank, at: wall)
                 return 1
             }
             // Skip sequential nodes and their children. Queue items, revisions and the keys of a configuration set hold

@@ -91,7 +91,7 @@ struct Standing {
 
     /// Reads a queue. `census` supplies the results of a full scan, for a queue with more items than this initialiser
     /// examines.
-    init(items: RecipeNode, claims: RecipeNode?, census: QueueCensus?, at wall: WallTime) {
+    init(items: RecipeNode, claims: RecipeNode?, census: QueueStatistics?, at wall: WallTime) {
         var seen = items.oldest(HTTPLimits.contenders.value)
         let (total, known, tree) = (items.childCount, Set(seen.map(\.index.rawValue)), items.view.tree)
         let census = total > seen.count ? census : nil

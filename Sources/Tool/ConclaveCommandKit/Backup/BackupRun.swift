@@ -20,21 +20,21 @@ struct BackupRun {
     /// or truncates a file meanwhile.
     private static let tries = 3
     /// The number of rounds to wait for the server's log to catch up with what the ensemble has committed.
-    private static let patience = 25
-    private static let silence = Duration.seconds(30)
+    private static let catchUpRounds = 25
+    private static let slowAttempt = Duration.seconds(30)
     private static let pauseAfterFailure = Duration.seconds(5)
 
     func once() async throws {
         await witness?.ask()
         var total = BackupProgress()
-        for _ in 0..<Self.patience {
+        for _ in 0..<Self.catchUpRounds {
             try await round(&total)
             if witness?.latest == nil { await witness?.ask() }
             if backup.isCurrent || witness?.answer == nil { break }
             try await Task.sleep(for: Self.pause)
         }
         summarise(total, with: console.line)
-        if let doubt { throw doubt }
+        if let uncertainty { throw uncertainty }
     }
 
     /// Copies continuously until the task is cancelled.
@@ -47,7 +47,7 @@ struct BackupRun {
         var asking: Task<Void, any Error>?
         defer { asking?.cancel() }
         var wasAlone = !backup.needsWitness
-        var (trouble, doubts): (String?, Int) = (nil, 0)
+        var (trouble, staleRounds): (String?, Int) = (nil, 0)
         var pause = Self.pause
         // `Task.sleep` throws only on cancellation, which ends the loop.
         while (try? await Task.sleep(for: pause)) != nil {
@@ -62,8 +62,8 @@ struct BackupRun {
             var found: String?
             do {
                 try await round(&total)
-                doubts = doubt == nil ? 0 : doubts + 1
-                (found, pause) = (doubts >= Self.patience ? doubt?.message : nil, Self.pause)
+                staleRounds = uncertainty == nil ? 0 : staleRounds + 1
+                (found, pause) = (staleRounds >= Self.catchUpRounds ? uncertainty?.message : nil, Self.pause)
             } catch {
                 (found, pause) = ("\(error)", min(pause * 2, Self.pauseAfterFailure))
             }
@@ -103,7 +103,7 @@ struct BackupRun {
                     now: answer?.askedAt ?? SystemClock.wallTime(), witness: answer.map { ($0.session, $0.committed) })
             } catch {
                 // Do not retry an attempt that has already waited a long time for an unresponsive connection.
-                let isSlow = SystemClock.now() > began.advanced(by: Self.silence)
+                let isSlow = SystemClock.now() > began.advanced(by: Self.slowAttempt)
                 if attempt == Self.tries || isSlow { throw error }
             }
             try await Task.sleep(for: Self.pause)
@@ -111,7 +111,7 @@ struct BackupRun {
     }
 
     /// The reason why the backup cannot be confirmed as up to date, or `nil` if there is none.
-    private var doubt: ToolFailure? {
+    private var uncertainty: ToolFailure? {
         guard let witness, !backup.isCurrent else { return nil }
         guard let latest = witness.latest else {
             return ToolFailure(
@@ -130,7 +130,7 @@ struct BackupRun {
     private func summarise(_ total: BackupProgress, with print: (String) -> Void) {
         print("copied and verified: transactions \(total.transactions.grouped), snapshots \(total.snapshots)")
         if backup.removedParts > 0 { print("removed as older than --keep: parts \(backup.removedParts.grouped)") }
-        for line in MomentText.lines(backup.catalog) { print(line) }
+        for line in RestorePointText.lines(backup.catalog) { print(line) }
     }
 
     func warn(_ text: String) { console.errorLine("\(Tool.name) backup: \(text)") }

@@ -17,7 +17,7 @@ package final class RemoteFiles {
     let address: AdminAddress
     /// The server's client ports, as reported in its last response.
     private(set) var ports: (plain: Int?, secure: Int?)
-    private let link: AdminLink
+    private let link: AdminClient
     private let authorization: [UInt8]
     private var failure: DiskError?
     private var lastHandle = 0
@@ -28,7 +28,7 @@ package final class RemoteFiles {
     package init(
         _ address: AdminAddress, authorization: [UInt8], tls: TLSSource?, connectMilliseconds: Int64
     ) throws(ZooKeeperError) {
-        link = try AdminLink(address, tls: tls, connectMilliseconds: connectMilliseconds)
+        link = try AdminClient(address, tls: tls, connectMilliseconds: connectMilliseconds)
         (self.address, self.authorization) = (address, authorization)
     }
 
@@ -90,12 +90,12 @@ package final class RemoteFiles {
         return ("folder=\(steps[0])", steps.dropFirst(2).first)
     }
 
-    private func ask(_ query: String, for path: String, mayBeAbsent: Bool = false) throws(DiskError) -> HTTPAnswer {
+    private func ask(_ query: String, for path: String, mayBeAbsent: Bool = false) throws(DiskError) -> AdminResponse {
         if let failure { throw failure }
         let closing = closed.map { "&close=\($0)" }.joined()
         closed = []
         let head = "GET \(address.path)?\(query)\(closing) HTTP/1.1\r\nHost: \(address.authority)\r\nAuthorization: "
-        let answer: HTTPAnswer
+        let answer: AdminResponse
         do { answer = try link.ask(Array(head.utf8) + authorization + Array("\r\n\r\n".utf8)) } catch {
             throw fail(error.message, address.origin)
         }
@@ -116,7 +116,7 @@ package final class RemoteFiles {
         return error
     }
 
-    private static func refusal(_ answer: HTTPAnswer) -> String {
+    private static func refusal(_ answer: AdminResponse) -> String {
         guard ![200, 404].contains(answer.status) else {
             return
                 "no files are offered here. Apache's server and earlier releases are backed up from their data directory"

@@ -63,7 +63,7 @@ package enum AgreeTool: ToolCommand {
               conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m
             """,
         options: [to, timeout, wait, waitTimeout, jobs, identity, timeLimit, drain, grace, quiet, json, participant]
-            + ConnectionOptions.all, refusesIdleOptions: true,
+            + ConnectionOptions.all, rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses + [
             (ExitCode.notAcquired, "propose: committed, but not all participants applied the change in time"),
             (ExitCode.aborted, "propose: the change was aborted"),
@@ -102,7 +102,7 @@ package enum AgreeTool: ToolCommand {
         let names = arguments.texts(to).flatMap { $0.split { $0 == "," || $0 == " " }.map(String.init) }
         guard !names.isEmpty else { throw UsageError("name the participants with --to") }
         let timeout = try arguments.duration(timeout) ?? .seconds(10)
-        let patience = try arguments.duration(waitTimeout)
+        let waitLimit = try arguments.duration(waitTimeout)
         let change = try await arguments.value(at: 3)
         try await ServiceClient(arguments, context).run { client in
             let agreement = Agreement<[UInt8]>(client, at: path)
@@ -115,14 +115,14 @@ package enum AgreeTool: ToolCommand {
                 throw ToolFailure("\(error.message); repeat the proposal to find out", status: ExitCode.unreachable)
             }
             context.console.line("committed")
-            guard arguments.has(wait) || patience != nil else { return }
-            let waiting = WaitingLine(context, path: path, isQuiet: arguments.has(quiet))
+            guard arguments.has(wait) || waitLimit != nil else { return }
+            let waiting = WaitReporter(context, path: path, isQuiet: arguments.has(quiet))
             let state: @Sendable () async throws -> String = { try await agreement.status(of: id).map(line) ?? id }
             do {
                 _ = try await waiting.during(
-                    { try await agreement.waitUntilCarriedOut(id, timeout: patience) }, saying: state)
+                    { try await agreement.waitUntilCarriedOut(id, timeout: waitLimit) }, saying: state)
             } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-                let text = await Patience.value(within: .seconds(1)) { try? await state() } ?? nil
+                let text = await BoundedWait.value(within: .seconds(1)) { try? await state() } ?? nil
                 throw ToolFailure(text ?? "\(id): committed; no server answers", status: ExitCode.notAcquired)
             }
         }

@@ -101,7 +101,7 @@ package enum BackupTool: ToolCommand {
             console.line("verified: transactions \(count.grouped), and all snapshots")
         }
         if arguments.has(list) || arguments.has(verify) {
-            for line in MomentText.lines(try Backup.catalog(at: path)) { console.line(line) }
+            for line in RestorePointText.lines(try Backup.catalog(at: path)) { console.line(line) }
         }
         if arguments.has(status) { try tellAge(of: path, limit: arguments.duration(maximumLag), console) }
         return ExitCode.success

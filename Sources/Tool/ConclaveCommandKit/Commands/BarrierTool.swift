@@ -73,20 +73,20 @@ package enum BarrierTool: ToolCommand {
             throw UsageError("--breaks is for meet and together")
         }
         let timeout = try arguments.duration(timeout)
-        let wanted = Wanted(
+        let request = Request(
             action: action, path: try arguments.path(at: 1), count: count, breaks: arguments.has(breaks),
             timeout: timeout, identity: arguments.text(identity), words: words, isQuiet: arguments.has(quiet),
             isJSON: arguments.has(json))
         return try await ConnectionOptions.withClient(arguments, context) { client in
             do {
-                return try await perform(wanted, client, context)
+                return try await perform(request, client, context)
             } catch let error as ZooKeeperError where error.code == .barrierBroken {
-                throw ToolFailure("\(error.message): \(wanted.path)", status: ExitCode.holdLost)
+                throw ToolFailure("\(error.message): \(request.path)", status: ExitCode.holdLost)
             }
         }
     }
 
-    private struct Wanted: Sendable {
+    private struct Request: Sendable {
         let action: String
         let path: String
         let count: Int?
@@ -107,54 +107,54 @@ package enum BarrierTool: ToolCommand {
     }
 
     private static func perform(
-        _ wanted: Wanted, _ client: ZooKeeperClient, _ context: ToolContext
+        _ request: Request, _ client: ZooKeeperClient, _ context: ToolContext
     ) async throws -> Int32 {
-        let path = wanted.path
+        let path = request.path
         let gate = Gate(client, at: path)
-        let latch = CountDownLatch(client, at: path, count: wanted.count ?? 1)
-        let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: wanted.isQuiet)
-        switch wanted.action {
-        case "close": try await gate.close(identity: wanted.name)
+        let latch = CountDownLatch(client, at: path, count: request.count ?? 1)
+        let line = WaitReporter(context, path: path, session: client.sessionID, isQuiet: request.isQuiet)
+        switch request.action {
+        case "close": try await gate.close(identity: request.name)
         case "open": try await gate.open()
         case "pass":
-            try await line.during({ try await gate.pass(timeout: wanted.timeout) }) {
+            try await line.during({ try await gate.pass(timeout: request.timeout) }) {
                 "waiting at \(path): the gate is closed"
             }
         case "meet":
             let barrier = CountBarrier(
-                client, at: path, count: wanted.count, breaks: wanted.breaks, identity: wanted.name)
-            let round = try await line.during({ try await barrier.pass(timeout: wanted.timeout) }) {
+                client, at: path, count: request.count, breaks: request.breaks, identity: request.name)
+            let round = try await line.during({ try await barrier.pass(timeout: request.timeout) }) {
                 let (waiting, count) = try await barrier.waiting() ?? (0, 0)
                 return "waiting at \(path): \(waiting) of \(count) are there"
             }
-            wanted.tell(Int(round), "round", "round \(round)", context.console)
+            request.tell(Int(round), "round", "round \(round)", context.console)
         case "count-down":
-            let rest = try await latch.countDown(as: wanted.identity)
-            wanted.tell(rest, "left", "\(rest) left", context.console)
+            let rest = try await latch.countDown(as: request.identity)
+            request.tell(rest, "left", "\(rest) left", context.console)
         case "await":
-            try await line.during({ try await latch.wait(timeout: wanted.timeout) }) {
+            try await line.during({ try await latch.wait(timeout: request.timeout) }) {
                 "waiting at \(path): \(try await latch.remaining()) left to count"
             }
-        default: return try await together(wanted, client, line, context)
+        default: return try await together(request, client, line, context)
         }
         return ExitCode.success
     }
 
     private static func together(
-        _ wanted: Wanted, _ client: ZooKeeperClient, _ line: WaitingLine, _ context: ToolContext
+        _ request: Request, _ client: ZooKeeperClient, _ line: WaitReporter, _ context: ToolContext
     ) async throws -> Int32 {
-        let count = wanted.count ?? 1
+        let count = request.count ?? 1
         let barrier = DoubleBarrier(
-            client, at: wanted.path, count: count, breaks: wanted.breaks, identity: wanted.name)
-        let member = try await line.during({ try await barrier.enter(timeout: wanted.timeout) }) {
-            "waiting at \(wanted.path): \(try await barrier.members()) of \(count) are there"
+            client, at: request.path, count: count, breaks: request.breaks, identity: request.name)
+        let member = try await line.during({ try await barrier.enter(timeout: request.timeout) }) {
+            "waiting at \(request.path): \(try await barrier.members()) of \(count) are there"
         }
         let ending = try await Job.run(
-            wanted.words, context, environment: context.environment, patience: client.sessionTimeout / 3,
+            request.words, context, environment: context.environment, patience: client.sessionTimeout / 3,
             will: SessionWill(client)
         ) { await $0.ending() }
-        try await line.during({ try await member.leave(timeout: wanted.timeout) }) {
-            "waiting at \(wanted.path): \(try await barrier.members()) have not left"
+        try await line.during({ try await member.leave(timeout: request.timeout) }) {
+            "waiting at \(request.path): \(try await barrier.members()) have not left"
         }
         return ending.status
     }

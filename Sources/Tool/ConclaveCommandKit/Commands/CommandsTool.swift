@@ -39,7 +39,7 @@ package enum CommandsTool: ToolCommand {
               conclave commands publish /control "reload" --wait --timeout 1m
               conclave commands follow /control host-7 | while read -r line; do ./do "$line"; done
             """,
-        options: [json, wait, timeout, oldest, count, keep] + ConnectionOptions.all, refusesIdleOptions: true,
+        options: [json, wait, timeout, oldest, count, keep] + ConnectionOptions.all, rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses + [
             (ExitCode.notAcquired, "publish --wait, wait: not every client has acknowledged in time")
         ])

@@ -54,7 +54,7 @@ package enum ConfigTool: ToolCommand {
               conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
             """,
         options: [json, latest, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
-        refusesIdleOptions: true,
+        rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses)
 
     private typealias Value = SharedConfiguration<[UInt8]>

@@ -59,7 +59,7 @@ package enum ElectTool: ToolCommand {
         let term = try await campaign(path, client, arguments, context, limit)
         let command = HeldCommand(
             words: arguments.command ?? [], path: path, token: term.token, grace: grace, client: client)
-        let end = GivingUp(path: path, console: context.console)
+        let end = TimedRelease(path: path, console: context.console)
         do {
             let result = try await command.run(context) { () async throws(CancellationError) in try await term.lost() }
             await end.run { await term.resign() }
@@ -74,8 +74,8 @@ package enum ElectTool: ToolCommand {
         _ path: String, _ client: ZooKeeperClient, _ arguments: Arguments, _ context: ToolContext, _ limit: Duration?
     ) async throws -> LeadershipTerm {
         let election = MasterElection(client, at: path, identity: LockTool.identity(arguments))
-        let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: arguments.has(LockTool.quiet))
-        try await HeldAbove.check(path, "leadership", context) { try await election.candidates() }
+        let line = WaitReporter(context, path: path, session: client.sessionID, isQuiet: arguments.has(LockTool.quiet))
+        try await EnclosingHolds.check(path, "leadership", context) { try await election.candidates() }
         do {
             return try await line.during({ try await election.campaign(timeout: limit) }) {
                 try await election.candidates()

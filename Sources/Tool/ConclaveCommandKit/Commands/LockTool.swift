@@ -134,10 +134,10 @@ package enum LockTool: ToolCommand {
             let result = try await command.run(
                 context, lost: { () async throws(CancellationError) in try await grant.lost() }, revoked: revoked)
             try await before(result)
-            await GivingUp(path: command.path, console: context.console).run { await grant.release() }
+            await TimedRelease(path: command.path, console: context.console).run { await grant.release() }
             return status(of: result)
         } catch {
-            await GivingUp(path: command.path, console: context.console).run { await grant.release() }
+            await TimedRelease(path: command.path, console: context.console).run { await grant.release() }
             throw error
         }
     }
@@ -147,7 +147,7 @@ package enum LockTool: ToolCommand {
         _ grant: LockGrant, at path: String, until end: ContinuousClock.Instant, _ arguments: Arguments,
         _ context: ToolContext
     ) async {
-        let line = WaitingLine(context, path: path, isQuiet: arguments.has(quiet))
+        let line = WaitReporter(context, path: path, isQuiet: arguments.has(quiet))
         // On a signal, exit without releasing the lock, because another host could otherwise start the same job again.
         await context.interrupts.handled(by: { context.interrupts.endNow(by: $0) }) {
             // The error can be ignored, because the wait throws only on cancellation.
@@ -204,11 +204,11 @@ package enum LockTool: ToolCommand {
     private static func acquire(
         _ path: String, _ client: ZooKeeperClient, _ arguments: Arguments, _ context: ToolContext, _ limit: Duration?
     ) async throws -> LockGrant {
-        let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: arguments.has(quiet))
+        let line = WaitReporter(context, path: path, session: client.sessionID, isQuiet: arguments.has(quiet))
         let delay = try arguments.duration(lockDelay)
         let identity = identity(arguments)
         let contenders = Contenders(client, at: path)
-        try await HeldAbove.check(path, "lock", isShared: arguments.has(shared), context) {
+        try await EnclosingHolds.check(path, "lock", isShared: arguments.has(shared), context) {
             try await contenders.list()
         }
         do {
@@ -233,7 +233,7 @@ package enum LockTool: ToolCommand {
 
     /// Returns the failure for an acquisition that timed out, naming the current holder if possible.
     static func notAcquired(_ path: String, _ what: String, _ contenders: Contenders) async -> ToolFailure {
-        let queue = await Patience.value(within: .seconds(1)) { try? await contenders.list(limit: 1) } ?? nil
+        let queue = await BoundedWait.value(within: .seconds(1)) { try? await contenders.list(limit: 1) } ?? nil
         let name = queue?.first.map {
             $0.identity.isEmpty || $0.isAskedToGiveUp ? "session \($0.session)" : $0.identity
         }

@@ -43,7 +43,7 @@ package enum MembersTool: ToolCommand {
               conclave members health /groups/workers --suspect-after 3s
             """,
         options: [json, count, payload, party, beat, timeout, suspect, dead] + ConnectionOptions.all,
-        refusesIdleOptions: true,
+        rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses + [
             (ExitCode.notAcquired, "join: timed out because another member has the name")
         ])
@@ -66,7 +66,7 @@ package enum MembersTool: ToolCommand {
         var shown = 0
         // The timeout applies only to the first join. After an outage, this member's node from the previous session may
         // still exist for a while.
-        var patience = times.timeout
+        var joinTimeout = times.timeout
         return try await ConnectionOptions.withSessions(arguments, context) { client in
             let group = Group(client, at: path, naming: naming)
             switch action {
@@ -76,8 +76,8 @@ package enum MembersTool: ToolCommand {
                 let monitor = HeartbeatMonitor(client, at: path, suspectAfter: times.suspect, deadAfter: times.dead)
                 try await health(monitor, &shown, limit, arguments, context)
             default:
-                let (name, timeout) = (arguments.positional[2], patience)
-                patience = nil
+                let (name, timeout) = (arguments.positional[2], joinTimeout)
+                joinTimeout = nil
                 try await group.withMembership(
                     as: name, payload: arguments.bytes(payload) ?? [], timeout: timeout,
                     beatingEvery: times.beat

@@ -46,7 +46,7 @@ package enum OnceTool: ToolCommand {
             let start = ContinuousClock.now
             return try await ConnectionOptions.withClient(arguments, context, within: limit) { client in
                 let once = Once(client, at: path, identity: LockTool.identity(arguments))
-                let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: arguments.has(quiet))
+                let line = WaitReporter(context, path: path, session: client.sessionID, isQuiet: arguments.has(quiet))
                 guard let grant = try await turn(at: once, line, LockTool.left(of: limit, since: start), context) else {
                     if !arguments.has(quiet) {
                         context.console.errorLine("\(Tool.name): \(path.visible()) is done already")
@@ -69,9 +69,9 @@ package enum OnceTool: ToolCommand {
     }
 
     private static func turn(
-        at once: Once, _ line: WaitingLine, _ limit: Duration?, _ context: ToolContext
+        at once: Once, _ line: WaitReporter, _ limit: Duration?, _ context: ToolContext
     ) async throws -> LockGrant? {
-        try await HeldAbove.check(line.path, "turn", context) { try await once.runners.list() }
+        try await EnclosingHolds.check(line.path, "turn", context) { try await once.runners.list() }
         do {
             return try await line.during({ try await once.turn(timeout: limit) }) { try await once.runners.list() }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {

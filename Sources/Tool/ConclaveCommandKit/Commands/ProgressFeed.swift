@@ -35,7 +35,7 @@ final class ProgressFeed: Sendable {
         let work = Task { try await follow(arguments, context) }
         return try await withTaskCancellationHandler {
             let problem = await isOver.outcome()
-            let result = await Patience.value(within: Self.limit) { await work.result }
+            let result = await BoundedWait.value(within: Self.limit) { await work.result }
             work.cancel()
             if let problem { throw problem }
             guard let result else {
@@ -52,7 +52,7 @@ final class ProgressFeed: Sendable {
     /// Publishes reports until the input ends, opening a new session whenever the current one is lost.
     private func follow(_ arguments: Arguments, _ context: ToolContext) async throws {
         do {
-            try await ConnectionOptions.withSessions(arguments, context, isPatient: true) { client in
+            try await ConnectionOptions.withSessions(arguments, context, retriesAtStart: true) { client in
                 try await ProgressBoard(client, at: self.path).withWorker(self.name, total: self.total) { worker in
                     self.attach(worker)
                     defer { self.attach(nil) }

@@ -26,7 +26,7 @@ package enum ProgressTool: ToolCommand {
 
               ./import | conclave progress report /progress/import host-7 --total 10000
             """,
-        options: [json, count, total] + ConnectionOptions.all, refusesIdleOptions: true,
+        options: [json, count, total] + ConnectionOptions.all, rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses)
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

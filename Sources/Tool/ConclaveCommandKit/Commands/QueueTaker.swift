@@ -5,7 +5,7 @@ import Recipes
 /// `conclave queue take`: claims an item, prints it, and only then removes it. An item that cannot be printed keeps its
 /// place in the queue.
 struct QueueTaker: Sendable {
-    private enum Got: Sendable {
+    private enum Taken: Sendable {
         case claimed(QueueDelivery<[UInt8]>)
         /// An item that was removed without a claim, because it is too large to claim or this client may only delete
         /// it.
@@ -29,33 +29,34 @@ struct QueueTaker: Sendable {
     /// Takes one item and prints it. `printed` converts the item to the bytes that are written.
     func take(isLine: Bool, as printed: ([UInt8]) -> [UInt8]) async throws {
         let path = settings.path
-        let line = WaitingLine(console: console, path: path, session: .none, isQuiet: wait == .zero)
-        guard let got = try await line.during({ try await next() }, saying: { "waiting for an item at \(path)" }) else {
+        let line = WaitReporter(console: console, path: path, session: .none, isQuiet: wait == .zero)
+        guard let taken = try await line.during({ try await next() }, saying: { "waiting for an item at \(path)" })
+        else {
             throw ToolFailure("there is no item at \(path)", status: ExitCode.notAcquired)
         }
         do {
-            switch got {
+            switch taken {
             case .claimed(let delivery): try console.deliver(printed(delivery.item), isLine: isLine)
             case .removed(let item): try console.deliver(printed(item), isLine: isLine)
             }
         } catch {
             // Returning and removing the item run in new tasks, so that cancellation of this task cannot interrupt
             // them.
-            await Task { await giveBack(got) }.value
+            await Task { await giveBack(taken) }.value
             throw error
         }
-        if case .claimed(let delivery) = got { try await Task { try await remove(delivery) }.value }
+        if case .claimed(let delivery) = taken { try await Task { try await remove(delivery) }.value }
     }
 
     /// Gets the first item in the queue. Returns `nil` if none is available within the timeout.
-    private func next() async throws -> Got? {
+    private func next() async throws -> Taken? {
         do {
             do {
                 return try await QueueClaiming.$refusesLargeItems.withValue(true) {
-                    try await (wait == .zero ? queue.tryReceive() : queue.receive(wait)).map(Got.claimed)
+                    try await (wait == .zero ? queue.tryReceive() : queue.receive(wait)).map(Taken.claimed)
                 }
             } catch let error as ZooKeeperError where [.badArguments, .noAuth, .quotaExceeded].contains(error.code) {
-                return try await (wait == .zero ? queue.tryTake() : queue.take(wait)).map(Got.removed)
+                return try await (wait == .zero ? queue.tryTake() : queue.take(wait)).map(Taken.removed)
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             return nil
@@ -73,8 +74,8 @@ struct QueueTaker: Sendable {
         await delivery.waitUntilSettled()
     }
 
-    private func giveBack(_ got: Got) async {
-        switch got {
+    private func giveBack(_ taken: Taken) async {
+        switch taken {
         // A failure can be ignored, because the claim is released anyway when the session ends.
         case .claimed(let delivery): try? await delivery.putBack()
         case .removed(let item):

@@ -73,7 +73,7 @@ package enum RestoreTool: ToolCommand {
             }
         } catch let error as StorageError where error.code == .gap {
             let hint = hasUnconfirmed ? ["--unconfirmed also restores possibly uncommitted transactions"] : []
-            throw ToolFailure((["\(error)"] + MomentText.lines(catalog) + hint).joined(separator: "\n"))
+            throw ToolFailure((["\(error)"] + RestorePointText.lines(catalog) + hint).joined(separator: "\n"))
         }
         var rows = rows(report, limit: isDry ? .max : pathLimit)
         if order.moment == .latest, let end = catalog.parts.last?.end, end > report.moment {
@@ -134,11 +134,12 @@ package enum RestoreTool: ToolCommand {
     }
 
     private static func order(_ arguments: Arguments) throws(UsageError) -> RestoreOrder {
-        var order = RestoreOrder(to: try MomentText.parse(arguments.text(to) ?? "latest", now: SystemClock.wallTime()))
+        var order = RestoreOrder(
+            to: try RestorePointText.parse(arguments.text(to) ?? "latest", now: SystemClock.wallTime()))
         (order.takesUnconfirmed, order.skipsDamage) = (arguments.has(unconfirmed), arguments.has(skipDamage))
         if let count = try arguments.integer(margin, in: 1...1_000_000_000) { order.margin = Int64(count) }
         if let text = arguments.text(above) {
-            guard let zxid = MomentText.zxid(text) else {
+            guard let zxid = RestorePointText.zxid(text) else {
                 throw UsageError("--above must be a token or a zxid, not \"\(text)\"")
             }
             order.above = zxid

@@ -64,7 +64,7 @@ enum ScheduleActions {
         var start = SystemClock.wallTime().milliseconds
         if let text = arguments.text(after) {
             // Discard the parser's error, because its message names the `--to` option of `conclave restore`.
-            guard case .time(let time)? = try? MomentText.parse(text, now: SystemClock.wallTime()) else {
+            guard case .time(let time)? = try? RestorePointText.parse(text, now: SystemClock.wallTime()) else {
                 throw UsageError("--after must be a time such as 2027-03-28T00:00:00Z or @1806192000, not \"\(text)\"")
             }
             start = time

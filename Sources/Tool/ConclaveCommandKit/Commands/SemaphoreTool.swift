@@ -80,7 +80,7 @@ package enum SemaphoreTool: ToolCommand {
         _ arguments: Arguments,
         _ context: ToolContext, _ wait: Duration?
     ) async throws -> LockGrant {
-        let line = WaitingLine(context, path: path, session: client.sessionID, isQuiet: arguments.has(LockTool.quiet))
+        let line = WaitReporter(context, path: path, session: client.sessionID, isQuiet: arguments.has(LockTool.quiet))
         try await refuseNested(semaphore, permits, path, context)
         do {
             return try await line.during({ try await semaphore.acquire(permits: permits, timeout: wait) }) {
@@ -88,7 +88,7 @@ package enum SemaphoreTool: ToolCommand {
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             let leases =
-                await Patience.value(within: .seconds(1)) { () -> String? in
+                await BoundedWait.value(within: .seconds(1)) { () -> String? in
                     guard let leases = try? await semaphore.contenders().count(where: \.isHolder),
                         let most = try? await semaphore.currentLimit()
                     else { return nil }
@@ -104,9 +104,9 @@ package enum SemaphoreTool: ToolCommand {
     private static func refuseNested(
         _ semaphore: DistributedSemaphore, _ permits: Int, _ path: String, _ context: ToolContext
     ) async throws {
-        guard let above = HeldAbove(context.environment) else { return }
+        guard let above = EnclosingHolds(context.environment) else { return }
         let taken = try await semaphore.contenders().count { $0.isHolder && above.contains($0) }
         guard taken > 0, try await semaphore.currentLimit() - taken < permits else { return }
-        throw HeldAbove.failure(path, taken == 1 ? "lease" : "leases")
+        throw EnclosingHolds.failure(path, taken == 1 ? "lease" : "leases")
     }
 }

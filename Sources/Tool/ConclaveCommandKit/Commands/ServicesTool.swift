@@ -49,7 +49,7 @@ package enum ServicesTool: ToolCommand {
         let action = arguments.action
         if action == "register" { return try await register(try instance(arguments), arguments, context) }
         let limit = try arguments.integer(count, in: 1...Int.max)
-        let patience = try arguments.duration(timeout) ?? .seconds(5)
+        let waitLimit = try arguments.duration(timeout) ?? .seconds(5)
         if action == "watch" {
             var shown = 0
             return try await ConnectionOptions.withSessions(arguments, context) { client in
@@ -66,7 +66,7 @@ package enum ServicesTool: ToolCommand {
             case "list":
                 show(try await services.instances(of: arguments.positional[1]), arguments, context)
             default:
-                return try await pick(services.directory(of: arguments.positional[1]), patience, arguments, context)
+                return try await pick(services.directory(of: arguments.positional[1]), waitLimit, arguments, context)
             }
             return ExitCode.success
         }
@@ -109,11 +109,11 @@ package enum ServicesTool: ToolCommand {
     private static func register(
         _ instance: Instance, _ arguments: Arguments, _ context: ToolContext
     ) async throws -> Int32 {
-        var patience = try arguments.duration(timeout)
+        var waitLimit = try arguments.duration(timeout)
         return try await ConnectionOptions.withSessions(arguments, context) { client in
-            let timeout = patience
+            let timeout = waitLimit
             // The timeout applies only to the first registration. After an outage, keep trying without a limit.
-            patience = nil
+            waitLimit = nil
             let services = Directory(client, at: arguments.text(base) ?? "/services")
             let ending = try await services.withRegistration(instance, timeout: timeout) { registration in
                 context.console.report(
@@ -145,10 +145,10 @@ package enum ServicesTool: ToolCommand {
     }
 
     private static func pick(
-        _ directory: ServiceDirectory<[String: String]>, _ patience: Duration, _ arguments: Arguments,
+        _ directory: ServiceDirectory<[String: String]>, _ waitLimit: Duration, _ arguments: Arguments,
         _ context: ToolContext
     ) async throws -> Int32 {
-        try await directory.ready(timeout: patience)
+        try await directory.ready(timeout: waitLimit)
         guard let instance = ServicePicker(directory, .random).pick() else {
             context.console.errorLine("conclave services: there is no enabled instance of \(arguments.positional[1])")
             return ExitCode.notAcquired

@@ -69,7 +69,7 @@ package enum ShellTool: ToolCommand {
         var (last, number) = (ExitCode.success, 0)
         try await StandardInput.forEachLine { line in
             number += 1
-            if ShellLine.saysNothing(line) { return true }
+            if ShellLine.isBlankOrComment(line) { return true }
             guard case .status(let status) = await session.execute(line: line) else { return false }
             last = status
             if stops, status != ExitCode.success { throw ToolFailure("stopped at line \(number)", status: status) }

@@ -34,24 +34,24 @@ package enum TopTool: ToolCommand {
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let pause = try arguments.duration(interval) ?? .seconds(1)
         guard pause >= .milliseconds(100) else { throw UsageError("\(interval.name) must be at least 100ms") }
-        let patience = Int64(try (arguments.duration(timeout) ?? .seconds(2)) / .milliseconds(1))
-        guard patience > 0 else { throw UsageError("\(timeout.name) must be more than 0") }
-        let looks = try arguments.integer(count, in: 1...1_000_000_000) ?? (context.console.isTerminal ? .max : 1)
+        let limit = Int64(try (arguments.duration(timeout) ?? .seconds(2)) / .milliseconds(1))
+        guard limit > 0 else { throw UsageError("\(timeout.name) must be more than 0") }
+        let polls = try arguments.integer(count, in: 1...1_000_000_000) ?? (context.console.isTerminal ? .max : 1)
         let hosts = try ConnectString(ConnectionOptions.servers(arguments, context)).hosts
         let tls = try ConnectionOptions.options(arguments, context).tls?.load()
         let loop = try EventLoop(name: "conclave-top")
         defer { loop.shutdown() }
 
         var board = TopBoard(servers: hosts.map(\.description))
-        for look in 0..<looks {
-            if look > 0 { try await Task.sleep(for: pause) }
+        for poll in 0..<polls {
+            if poll > 0 { try await Task.sleep(for: pause) }
             let moment = SystemClock.moment()
-            let answers = await ask(hosts, tls, loop, patience)
+            let answers = await ask(hosts, tls, loop, limit)
             board.take(statuses: answers.map(\.status), metrics: answers.map(\.metrics), at: moment)
             if arguments.has(json) {
                 context.console.line(board.json.text)
             } else {
-                show(board, on: context.console, isFirst: look == 0, isLive: context.console.isTerminal && looks > 1)
+                show(board, on: context.console, isFirst: poll == 0, isLive: context.console.isTerminal && polls > 1)
             }
         }
         guard board.hasAnswer else { throw ToolFailure("no server has answered", status: ExitCode.unreachable) }
@@ -72,7 +72,7 @@ package enum TopTool: ToolCommand {
 
     /// Polls all servers concurrently. Each server gets `srvr` and then `mntr` in sequence, so that the board knows how
     /// many requests and connections the polling itself adds.
-    private static func ask(_ hosts: [HostAddress], _ tls: TLSSource?, _ loop: EventLoop, _ patience: Int64) async
+    private static func ask(_ hosts: [HostAddress], _ tls: TLSSource?, _ loop: EventLoop, _ limit: Int64) async
         -> [Answers]
     {
         let awaited = hosts.map { address in
@@ -80,7 +80,7 @@ package enum TopTool: ToolCommand {
             loop.submit {
                 func ask(_ word: String, then done: @escaping (WordProbe.Answer) -> Void) {
                     WordProbe.ask(
-                        word, host: address.host, port: address.port, tls: tls, on: loop, timeoutMilliseconds: patience
+                        word, host: address.host, port: address.port, tls: tls, on: loop, timeoutMilliseconds: limit
                     ) { done($0) }
                 }
                 ask("srvr") { status in

@@ -61,7 +61,7 @@ struct BashCompletion: PosixCompletion {
 
                 # Options that are followed by a value.
                 case ${line[0]} in
-            \(CompletionScript.moved(8, commands.map(valued)))
+            \(CompletionScript.indented(8, commands.map(valued)))
                     help)
                         if ((${#line[@]} == 2)); then \(name)_offer \(list(commands.map(\.name))); fi
                         return ;;
@@ -80,7 +80,7 @@ struct BashCompletion: PosixCompletion {
                 done
                 if [[ $word == -- ]] && ((i < ${#line[@]} - 1)); then
                     case "${line[0]} $action" in
-            \(CompletionScript.moved(12, runners))
+            \(CompletionScript.indented(12, runners))
                     esac
                     if [[ -z $runs ]]; then return; fi
                     for ((i = 2; i < COMP_CWORD; i++)); do
@@ -98,13 +98,13 @@ struct BashCompletion: PosixCompletion {
                 fi
                 if [[ -n $option ]]; then
                     case "${line[0]} $option" in
-            \(CompletionScript.moved(12, commands.flatMap(values)))
+            \(CompletionScript.indented(12, commands.flatMap(values)))
                     esac
                     return
                 fi
 
                 case ${line[0]} in
-            \(CompletionScript.moved(8, commands.map(offers)))
+            \(CompletionScript.indented(8, commands.map(offers)))
                 esac
             }
 

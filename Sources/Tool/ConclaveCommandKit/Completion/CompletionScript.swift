@@ -21,7 +21,7 @@ package enum CompletionScript {
     }
 
     /// Joins script fragments with newlines, and indents each line by `blanks` spaces.
-    static func moved(_ blanks: Int, _ pieces: [String]) -> String {
+    static func indented(_ blanks: Int, _ pieces: [String]) -> String {
         let indentation = String(repeating: " ", count: blanks)
         return pieces.joined(separator: "\n").split(separator: "\n", omittingEmptySubsequences: false)
             .map { $0.isEmpty ? "" : indentation + $0 }.joined(separator: "\n")

@@ -28,7 +28,7 @@ struct FishCompletion {
             function \(name)_action
                 set -l valued
                 switch $argv[1]
-            \(CompletionScript.moved(8, commands.map { "case \(quote($0.name))\n    set valued \($0.valuedOptions.map(quote).joined(separator: " "))" }))
+            \(CompletionScript.indented(8, commands.map { "case \(quote($0.name))\n    set valued \($0.valuedOptions.map(quote).joined(separator: " "))" }))
                 end
                 set -l skips
                 for word in $argv[2..]
@@ -49,7 +49,7 @@ struct FishCompletion {
                 set -e words[1]
                 contains -- -- $words; or return 1
                 switch "$words[1] "(\(name)_action $words)
-            \(CompletionScript.moved(8, runners))
+            \(CompletionScript.indented(8, runners))
                 end
                 return 1
             end

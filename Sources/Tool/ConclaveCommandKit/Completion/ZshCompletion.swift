@@ -25,7 +25,7 @@ struct ZshCompletion: PosixCompletion {
 
                 # Options that are followed by a value.
                 case $words[2] in
-            \(CompletionScript.moved(8, commands.map { "\(quote($0.name))) valued=(\($0.valuedOptions.map(quote).joined(separator: " "))) ;;" }))
+            \(CompletionScript.indented(8, commands.map { "\(quote($0.name))) valued=(\($0.valuedOptions.map(quote).joined(separator: " "))) ;;" }))
                     help)
                         choices=(\(list(commands.map { ($0.name, $0.summary) })))
                         if (( CURRENT == 3 )); then _describe -t commands command choices; fi
@@ -45,7 +45,7 @@ struct ZshCompletion: PosixCompletion {
                 done
                 if [[ $word == -- ]] && (( i < CURRENT )); then
                     case "$words[2] $action" in
-            \(CompletionScript.moved(12, runners))
+            \(CompletionScript.indented(12, runners))
                     esac
                     if [[ -z $runs ]]; then return 1; fi
                     words=("${(@)words[i + 1,-1]}")
@@ -60,14 +60,14 @@ struct ZshCompletion: PosixCompletion {
                 fi
                 if [[ -n $option ]]; then
                     case "$words[2] $option" in
-            \(CompletionScript.moved(12, commands.flatMap(values)))
+            \(CompletionScript.indented(12, commands.flatMap(values)))
                         *) _message value ;;
                     esac
                     return
                 fi
 
                 case $words[2] in
-            \(CompletionScript.moved(8, commands.map(offers)))
+            \(CompletionScript.indented(8, commands.map(offers)))
                 esac
             }
 

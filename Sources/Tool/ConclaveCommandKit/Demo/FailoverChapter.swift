@@ -32,7 +32,7 @@ struct FailoverChapter: Sendable {
         var isFinished: Bool { state.withLock(\.isFinished) }
 
         func finish() { state.withLock { $0.isFinished = true } }
-        func lostSight() { state.withLock { $0.unknown += 1 } }
+        func noteUnknownOutcome() { state.withLock { $0.unknown += 1 } }
 
         func note(_ write: Write) {
             state.withLock { $0.acknowledged.append(write) }
@@ -111,7 +111,7 @@ struct FailoverChapter: Sendable {
                 // Count a write with an unknown outcome. The node's final version shows whether such writes were
                 // applied.
                 guard error.isOutcomeUnknown else { throw error }
-                log.lostSight()
+                log.noteUnknownOutcome()
             }
         }
     }

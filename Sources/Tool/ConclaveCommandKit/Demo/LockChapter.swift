@@ -42,7 +42,7 @@ struct LockChapter: Sendable {
     private static let rounds = 25
     static var increments: Int { workers.count * rounds }
     /// The number of grants that are printed individually.
-    private static let toldGrants = 6
+    private static let printedGrants = 6
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
         story.chapter(
@@ -61,7 +61,7 @@ struct LockChapter: Sendable {
                         try await lock.withLock(timeout: .seconds(10)) { grant in
                             observer.entered(grant, worker)
                             let number = try await count(client, grant)
-                            guard observer.left() <= toldGrants else { return }
+                            guard observer.left() <= printedGrants else { return }
                             story.tell(worker, "has the lock, token \(grant.token), counts \(number)")
                         }
                     }

@@ -5,7 +5,7 @@ import ConclaveWire
 /// Collects statistics while a snapshot is read, and prints them.
 struct SnapshotSummary: RecoveryTarget {
     /// The totals for one top-level subtree.
-    private struct Share {
+    private struct Subtree {
         var nodes = 0
         var bytes: Int64 = 0
 
@@ -24,12 +24,12 @@ struct SnapshotSummary: RecoveryTarget {
     private var dataBytes: Int64 = 0
     private var containers = 0
     private var timed = 0
-    private var shares: [String: Share] = [:]
+    private var subtrees: [String: Subtree] = [:]
     private var largest: (path: String, bytes: Int)?
     private var newest = Zxid.zero
 
     /// The maximum number of top-level subtrees that are listed.
-    private static let shareLimit = 10
+    private static let subtreeLimit = 10
 
     init(console: Console, isVerbose: Bool, isJSON: Bool) {
         self.console = console
@@ -56,7 +56,7 @@ struct SnapshotSummary: RecoveryTarget {
         dataBytes += Int64(size)
         newest = max(newest, max(stat.mzxid, stat.pzxid))
         if size > largest?.bytes ?? 0 { largest = (text, size) }
-        if let folder = text.split(separator: "/").first { shares[String(folder), default: Share()].add(size) }
+        if let folder = text.split(separator: "/").first { subtrees[String(folder), default: Subtree()].add(size) }
         // A snapshot does not record whether extended types were enabled. Assume that they were, because only extended
         // types use owner values with their prefix.
         let owner = NodeOwner(stored: stat.owner, extendedTypes: true)
@@ -133,13 +133,13 @@ struct SnapshotSummary: RecoveryTarget {
                         + "\(ephemerals[session.id] ?? 0) ephemerals")
             }
         }
-        let sorted = shares.sorted { ($1.value.nodes, $0.key) < ($0.value.nodes, $1.key) }
+        let sorted = subtrees.sorted { ($1.value.nodes, $0.key) < ($0.value.nodes, $1.key) }
         console.line()
-        let folders = sorted.prefix(Self.shareLimit).map {
+        let folders = sorted.prefix(Self.subtreeLimit).map {
             ["/" + $0.key, "\($0.value.nodes) nodes", "\($0.value.bytes) bytes"]
         }
         for row in Columns.table(folders) { console.line(row) }
-        if sorted.count > Self.shareLimit { console.line("… and \(sorted.count - Self.shareLimit) more") }
+        if sorted.count > Self.subtreeLimit { console.line("… and \(sorted.count - Self.subtreeLimit) more") }
         console.line()
         console.line(style.green("sound"))
     }

@@ -13,7 +13,7 @@ struct Drain: Sendable {
     /// Records a signal. A repetition that arrives almost immediately counts as the same request.
     func take() {
         let now = ContinuousClock.now
-        if !first.fire(now), let before = first.value, now - before >= SignalRelay.oneRequest { second.fire(()) }
+        if !first.fire(now), let before = first.value, now - before >= SignalRelay.mergeInterval { second.fire(()) }
     }
 
     /// Waits for the first signal.

@@ -52,12 +52,12 @@ package struct HeldCommand: Sendable {
         var environment = context.environment
         environment["CONCLAVE_FENCING_TOKEN"] = token.description
         environment["CONCLAVE_LOCK_PATH"] = path
-        if isContended { HeldAbove.add(hold.client.sessionID, path, to: &environment) }
+        if isContended { EnclosingHolds.add(hold.client.sessionID, path, to: &environment) }
         return try await Job.run(
             words, context, environment: environment, input: input, patience: hold.patience, hold: hold,
             will: SessionWill(hold.client, notBefore: keptUntil)
         ) { job in
-            await attend(job, context, lost: lost, revoked: revoked)
+            await supervise(job, context, lost: lost, revoked: revoked)
         }
     }
 
@@ -77,7 +77,7 @@ package struct HeldCommand: Sendable {
     }
 
     /// Waits for the end of the job or of the hold, whichever comes first.
-    private func attend(
+    private func supervise(
         _ job: Job, _ context: ToolContext, lost: @escaping @Sendable () async throws(CancellationError) -> HoldLoss?,
         revoked: (@Sendable () async throws(CancellationError) -> Bool)?
     ) async -> Result {

@@ -10,7 +10,7 @@ final class SignalRelay: Sendable {
 
     /// Repetitions of a signal within this interval count as one. `timeout` and shells signal a process and then its
     /// group. A program run directly would also see only one signal, because the kernel merges pending signals.
-    static let oneRequest = Duration.milliseconds(50)
+    static let mergeInterval = Duration.milliseconds(50)
 
     private let state = Mutex(State())
 
@@ -20,7 +20,7 @@ final class SignalRelay: Sendable {
         let now = ContinuousClock.now
         let job: Job? = state.withLock { state in
             defer { state.last = (signal, now) }
-            if let last = state.last, last.signal == signal, now - last.at < Self.oneRequest { return nil }
+            if let last = state.last, last.signal == signal, now - last.at < Self.mergeInterval { return nil }
             if state.job == nil { state.pending.append(signal) }
             return isKey && Job.sharesTerminal && state.job?.hasGuard == true ? nil : state.job
         }

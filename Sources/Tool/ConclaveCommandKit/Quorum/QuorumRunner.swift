@@ -41,7 +41,7 @@ struct QuorumRunner: Sendable {
         // Use an unstructured task that is never cancelled, so that the servers are always shut down in order.
         let work = Task { [self] in
             var runner = self
-            return await runner.attend()
+            return await runner.supervise()
         }
         let post = post
         let failure = await context.interrupts.handled(by: { _ in post.yield(.interrupted) }) {
@@ -57,7 +57,7 @@ struct QuorumRunner: Sendable {
     // MARK: Events
 
     /// Processes events until all servers have exited. Returns the reason for a failure, or `nil` on success.
-    private mutating func attend() async -> String? {
+    private mutating func supervise() async -> String? {
         let ticker = context.console.errorsAreTerminal ? tick() : nil
         defer { ticker?.cancel() }
         var iterator = events.makeAsyncIterator()

@@ -17,7 +17,7 @@ package enum ShellLine {
     }
 
     /// Whether a line is empty or a comment, which begins with `#`.
-    package static func saysNothing(_ line: String) -> Bool { line.first { !$0.isBlank } ?? "#" == "#" }
+    package static func isBlankOrComment(_ line: String) -> Bool { line.first { !$0.isBlank } ?? "#" == "#" }
 
     package static func split(_ line: String) throws(OpenQuotation) -> [String] {
         let words = words(of: Array(line))

@@ -62,7 +62,7 @@ extension ShellSession {
         let path = try path(arguments)
         let client = try connected()
         let progress = SubtreeProgress()
-        let line = WaitingLine(console: console, path: path, session: client.sessionID, isQuiet: false)
+        let line = WaitReporter(console: console, path: path, session: client.sessionID, isQuiet: false)
         try await line.during {
             try await client.deleteSubtree(path, batch: batch, progress: progress)
         } saying: {

@@ -159,7 +159,7 @@ package actor ShellSession {
 
     /// Runs a line as the user typed it.
     package func execute(line: String) async -> Outcome {
-        if ShellLine.saysNothing(line) { return .status(ExitCode.success) }
+        if ShellLine.isBlankOrComment(line) { return .status(ExitCode.success) }
         let words: [String]
         do {
             words = try ShellLine.split(line)

@@ -94,13 +94,13 @@ package enum ConnectionOptions {
     /// Runs `body`, and runs it again with a new session after each outage.
     ///
     /// - Parameters:
-    ///   - isPatient: Whether to retry the first connection too. If not, a mistyped server address fails the command.
+    ///   - retriesAtStart: Whether to retry the first connection too. If not, a mistyped server address fails the command.
     ///   - body: Returns `nil` to be run again. An error ends the command, unless it reports a lost session or hold.
     static func withSessions<R: Sendable>(
-        _ arguments: Arguments, _ context: ToolContext, isPatient: Bool = false,
+        _ arguments: Arguments, _ context: ToolContext, retriesAtStart: Bool = false,
         _ body: (ZooKeeperClient) async throws -> R?
     ) async throws -> R {
-        var (retries, isAway) = (isPatient, false)
+        var (retries, isAway) = (retriesAtStart, false)
         let sessions = SessionLoop.own(servers: servers(arguments, context), try options(arguments, context))
         return try await sessions.run { client -> R? in
             if isAway { context.console.errorLine("\(Tool.name): connected again") }

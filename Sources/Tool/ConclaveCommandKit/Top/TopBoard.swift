@@ -18,7 +18,7 @@ package struct TopBoard {
     private static let changeLimit = 8
     /// The number of four-letter words in each poll. A server counts them as requests, so they are subtracted from its
     /// rate.
-    private static let wordsPerLook = 2
+    private static let wordsPerPoll = 2
     /// The columns in the order in which they are dropped on a narrow terminal. Those without any value are dropped
     /// first.
     private static let dispensable = [
@@ -46,7 +46,7 @@ package struct TopBoard {
             if old.mode != new.mode { changes.append((next.now, "\(servers[index]): \(old.mode) → \(new.mode)")) }
             // Skip the rate if the counter has decreased, which happens after a restart or `srst`.
             if let before = old.received, let now = new.received, now >= before {
-                fresh[index].requestRate = Double(max(0, now - before - Self.wordsPerLook)) / seconds
+                fresh[index].requestRate = Double(max(0, now - before - Self.wordsPerPoll)) / seconds
             }
             fresh[index].writeRate = old.lag(behind: new.zxid).map { Double($0) / seconds }
         }

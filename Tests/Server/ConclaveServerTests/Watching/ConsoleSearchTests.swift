@@ -46,11 +46,11 @@ import Testing
     @Test("A line of cons is read, with any address; one that is cut is not")
     func contacts() throws {
         let line = Array(" /[::1]:5000[1](queued=0,recved=3,sent=3,sid=0xff00000000000001,lop=PING,est=7,to=4000)".utf8)
-        var contact = try #require(SessionContact(line: line[...]))
+        var contact = try #require(SessionConnection(line: line[...]))
         #expect(contact.line == " /[::1]:5000[1](sid=0xff00000000000001,est=7,to=4000,recved=3)\n")
         (contact.watches, contact.idleMilliseconds) = (2, 9)
-        #expect(SessionContact(line: Array(contact.line.utf8).dropLast()) == contact)
-        #expect(line.indices.allSatisfy { SessionContact(line: line[..<$0]) == nil })
+        #expect(SessionConnection(line: Array(contact.line.utf8).dropLast()) == contact)
+        #expect(line.indices.allSatisfy { SessionConnection(line: line[..<$0]) == nil })
     }
 
     /// A letter for each server: up, down, unknown, or an observer that is up.

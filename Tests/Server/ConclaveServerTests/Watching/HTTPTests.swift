@@ -86,7 +86,7 @@ import Testing
     func peers() throws {
         let lines = ["a:1:2;7", "b:1:2;c:8", "d:1:2", "e:1:2", "e:3:4", "f:1:2;127.0.0.1:9"]
         let members = try lines.map { try EnsembleMember(id: ServerID(rawValue: 1), specification: $0) }
-        let found = members.map { PeerWatch.address(of: $0, among: members, ownPort: 5).map { "\($0):\($1)" } }
+        let found = members.map { PeerPoller.address(of: $0, among: members, ownPort: 5).map { "\($0):\($1)" } }
         #expect(found == ["a:7", "c:8", "d:5", nil, nil, "f:9"])
     }
 

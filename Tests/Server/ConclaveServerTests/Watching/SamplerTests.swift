@@ -15,7 +15,7 @@ import Testing
         defer { disk.close() }
         let calls = Atomic(0)
         let sampler = await loop.perform {
-            let sampler = Sampler(on: loop, patienceMilliseconds: 10) {
+            let sampler = Sampler(on: loop, timeoutMilliseconds: 10) {
                 calls.add(1, ordering: .relaxed)
                 begun.fire(())
                 return disk.receive()

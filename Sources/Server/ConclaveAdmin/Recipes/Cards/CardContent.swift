@@ -10,7 +10,7 @@ struct CardContent {
 
     /// Adds a caveat about something that cannot be determined from the nodes. The console shows it only in the detail
     /// view of a single recipe.
-    mutating func doubt(_ sentence: String) { blocks.append(["doubt": sentence]) }
+    mutating func caveat(_ sentence: String) { blocks.append(["doubt": sentence]) }
 
     mutating func facts(_ facts: KeyValuePairs<String, RecipeCell>) {
         blocks.append(["facts": JSONObject(facts.map { ($0.key, $0.value) })])

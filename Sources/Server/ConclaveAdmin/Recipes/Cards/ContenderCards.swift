@@ -15,7 +15,7 @@ enum ContenderCards {
         }
         contenders(card, verb: isElection ? "leads" : "holds", &content)
         guard card.recipe.kind == .lock, standing.waiters > 0 else { return }
-        content.doubt(
+        content.caveat(
             "Curator's LeaderSelector and kazoo's Election have the same nodes as a lock. If this is one, set the data of "
                 + "the path to “\(String(bytes: RecipeMarks.election))”: its candidates then count as standing by.")
     }
@@ -59,7 +59,7 @@ enum ContenderCards {
             content.say("A holder's session waits for", .wait, .recipe(path))
         }
         if card.shown.contains(where: { !$0.entry.isSinceExact }) {
-            content.doubt("≤ marks the time since a holder's arrival. This server cannot tell when its wait ended.")
+            content.caveat("≤ marks the time since a holder's arrival. This server cannot tell when its wait ended.")
         }
     }
 }

@@ -6,7 +6,7 @@ enum DutyCards {
     /// How long a run must be overdue before it is shown as late, since a scheduler needs a moment to claim it.
     private static let lateMilliseconds: Int64 = 5_000
     /// The maximum number of contenders or participants examined for one table row.
-    private static let rowLooks = 8
+    private static let nodesPerRow = 8
 
     static func schedule(_ card: RecipeCard, _ content: inout CardContent) {
         let (root, most) = (card.root, HTTPLimits.data.value)
@@ -92,7 +92,7 @@ enum DutyCards {
     private static func holder(of name: ArraySlice<UInt8>, in folder: RecipeNode?) -> [RecipeCell] {
         let line = folder?.child(name)
         if let closed = line ?? folder, closed.stat == nil { return [.data(of: closed), .empty, .empty] }
-        let standing = Standing(line: line, limit: rowLooks)
+        let standing = Standing(line: line, limit: nodesPerRow)
         guard let line, let first = standing.entries.first else { return [.tag("nobody", .bad), .empty, .empty] }
         return [
             .identity(of: RecipeNode(first.node, line.view)), .since(first.since, isExact: first.isSinceExact),

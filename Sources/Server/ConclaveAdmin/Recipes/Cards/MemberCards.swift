@@ -7,7 +7,7 @@ enum MemberCards {
         content.say(CardContent.counted(card.standing.count, "member"))
         members(of: card.root, card, &content)
         if !card.shown.contains(where: { RecipeMarks.isPartyMember($0.node.name) }) {
-            content.doubt("Any ephemeral nodes look like a group, also those of a double barrier that still waits.")
+            content.caveat("Any ephemeral nodes look like a group, also those of a double barrier that still waits.")
         }
     }
 
@@ -47,7 +47,7 @@ enum MemberCards {
         } else if card.recipe.kind == .latch {
             content.say(there >= wanted ? "Open" : "Closed", there >= wanted ? .good : .wait)
             content.facts(["Counted": .bar(Int64(there), of: Int64(wanted))])
-            content.doubt("Any node with a number and empty children looks like a latch.")
+            content.caveat("Any node with a number and empty children looks like a latch.")
         } else {
             content.facts(["Arrived": .bar(Int64(there), of: Int64(wanted)), "Round": .number(card.root.stat?.version)])
         }

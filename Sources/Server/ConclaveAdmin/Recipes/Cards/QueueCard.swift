@@ -20,10 +20,10 @@ enum QueueCard {
             card.shown.map { row($0.node, $0.entry, claim: claims?.child($0.node.name)) }, in: card.folder,
             total: standing.count)
         if standing.waiters > 0, standing.holders + idle == 0 {
-            content.doubt("No consumer is visible. Those of Curator's queues and of kazoo's Queue leave no node here.")
+            content.caveat("No consumer is visible. Those of Curator's queues and of kazoo's Queue leave no node here.")
         }
         if standing.count > HTTPLimits.contenders.value {
-            content.doubt("In a queue this long, priorities and due times are those of the last pass over the tree.")
+            content.caveat("In a queue this long, priorities and due times are those of the last pass over the tree.")
         }
         if let dead = card.root.sibling(adding: QueueMarks.deadSuffix) { letters(in: dead, card, &content) }
     }

@@ -50,6 +50,6 @@ enum ValueCards {
             return content.facts(["Next id": .number(SequentialName.nextNumber(below: stat))])
         }
         content.facts(["Value": .number(RecipeMarks.counter(card.root.preview)), "Changed": .time(stat.mtime)])
-        content.doubt("Ids in blocks and the shared limit of a semaphore look like a counter too.")
+        content.caveat("Ids in blocks and the shared limit of a semaphore look like a counter too.")
     }
 }

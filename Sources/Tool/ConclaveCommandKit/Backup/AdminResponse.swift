@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// An HTTP response as parsed by a client. Only bodies with a `Content-Length` are supported, because the admin port
 /// sends no others.
-struct HTTPAnswer: Sendable {
+struct AdminResponse: Sendable {
     struct Failure: Error { let message: String }
 
     let status: Int

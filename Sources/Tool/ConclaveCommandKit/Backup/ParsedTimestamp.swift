@@ -3,7 +3,7 @@ import ConclaveCore
 /// A date with a time of day, as programs print them: ISO 8601 and RFC 3339, RFC 2822, `date`, Java, Go, log4j, git, syslog.
 ///
 /// Formats such as `03/01/2026` are rejected, because the order of day and month differs between countries.
-struct PastedTime {
+struct ParsedTimestamp {
     /// The UTC offset in milliseconds, positive east of Greenwich, or `nil` if the text has none.
     private(set) var offset: Int64?
     /// The time zone abbreviation in lower case, such as `cet`. It is ignored if there is an offset.

@@ -4,7 +4,7 @@ import RecipeLayouts
 
 /// Statistics of a long queue that require a scan of all its items. They are derived from node names only, which any
 /// caller that may read the queue can list.
-struct QueueCensus {
+struct QueueStatistics {
     private(set) var notDue = 0
     /// The items that consumers will take first, in that order. There are at most ``HTTPLimits/contenders``.
     private var front: [(rank: ItemRank, slot: UInt32)] = []

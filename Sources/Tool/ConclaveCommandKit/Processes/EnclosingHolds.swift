@@ -6,7 +6,7 @@ import Recipes
 ///
 /// The variable `CONCLAVE_HELD` has one line for each hold, with its session id and path. Holds are matched by session,
 /// because the same node can be reached through different server names and chroots.
-struct HeldAbove: Sendable {
+struct EnclosingHolds: Sendable {
     static let variable = "CONCLAVE_HELD"
 
     private let sessions: Set<String>
@@ -36,7 +36,7 @@ struct HeldAbove: Sendable {
         _ path: String, _ what: String, isShared: Bool = false, _ context: ToolContext,
         contenders: () async throws -> [Contender]
     ) async throws {
-        guard let above = HeldAbove(context.environment) else { return }
+        guard let above = EnclosingHolds(context.environment) else { return }
         let queue = try await contenders()
         guard let holder = queue.first(where: { $0.isHolder && above.contains($0) }) else { return }
         // A nested reader can share the lock with the enclosing reader, unless a writer is already waiting between

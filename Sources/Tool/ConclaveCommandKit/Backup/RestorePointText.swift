@@ -4,8 +4,8 @@ import ConclaveCore
 import ConclaveStorage
 
 /// Parses and formats the restore points of a backup.
-package enum MomentText {
-    /// Reads `latest`, `0x100000a3f`, `10m ago`, `@1798222822`, or a ``PastedTime`` such as `2026-03-01 14:05:09.250`.
+package enum RestorePointText {
+    /// Reads `latest`, `0x100000a3f`, `10m ago`, `@1798222822`, or a ``ParsedTimestamp`` such as `2026-03-01 14:05:09.250`.
     ///
     /// A time is local, as `conclave log` prints it, unless it has an offset or says UTC.
     /// - Parameters:
@@ -24,7 +24,7 @@ package enum MomentText {
         if words.last == "ago", let age = age(words.dropLast()) {
             return .time(now.milliseconds - age.wholeMilliseconds)
         }
-        guard let pasted = PastedTime(text), let shown = pasted.clock(now: now) else {
+        guard let pasted = ParsedTimestamp(text), let shown = pasted.clock(now: now) else {
             throw UsageError(
                 "--to must be a zxid such as 0x100000a3f, a time such as \"2026-03-01 14:05:09\", \"10m ago\" or "
                     + "@1798222822, or latest, not \"\(text)\"")
@@ -32,7 +32,7 @@ package enum MomentText {
         if let offset = pasted.offset { return .time(shown - offset) }
         // Find the instants with this local time by trying every UTC offset. All offsets are multiples of 15 minutes.
         var matches = (-56...56).map { shown + Int64($0) * 900_000 }
-            .filter { PastedTime(local($0))?.clock(now: now) == shown }
+            .filter { ParsedTimestamp(local($0))?.clock(now: now) == shown }
         if let name = pasted.zoneName {
             // Zone abbreviations are ambiguous, so accept only the abbreviation of this machine's time zone.
             matches.removeAll { zoneName($0).lowercased() != name }
@@ -78,10 +78,10 @@ package enum MomentText {
     /// Parses seconds since 1970, with an optional fraction, into milliseconds. A 13-digit number is read as
     /// milliseconds, like a node's `ctime`.
     private static func unixTime(_ text: Substring) -> Int64? {
-        if let milliseconds = PastedTime.number(text, digits: 13...13) { return milliseconds }
+        if let milliseconds = ParsedTimestamp.number(text, digits: 13...13) { return milliseconds }
         let whole = text.prefix { $0 != "." }
-        guard let seconds = PastedTime.number(whole, digits: 1...10),
-            let fraction = whole == text ? 0 : PastedTime.milliseconds(ofFraction: text.dropFirst(whole.count + 1))
+        guard let seconds = ParsedTimestamp.number(whole, digits: 1...10),
+            let fraction = whole == text ? 0 : ParsedTimestamp.milliseconds(ofFraction: text.dropFirst(whole.count + 1))
         else { return nil }
         return seconds * 1_000 + fraction
     }

@@ -4,7 +4,7 @@ import Recipes
 
 /// Reports what a command is waiting for. A terminal gets a status line that updates in place, and a log gets an
 /// occasional new line.
-package struct WaitingLine: Sendable {
+package struct WaitReporter: Sendable {
     let console: Console
     let path: String
     /// The session whose position in the queue is reported.
@@ -20,7 +20,7 @@ package struct WaitingLine: Sendable {
     /// The delay before the first log line. The delay doubles after each line, so a month of waiting produces 18 lines.
     private static let firstPause = Duration.seconds(10)
     /// The timeout for asking the server about the current holder.
-    private static let patience = Duration.seconds(2)
+    private static let queryTimeout = Duration.seconds(2)
 
     /// Runs `body`, and reports the current holder while it runs.
     ///
@@ -96,7 +96,7 @@ package struct WaitingLine: Sendable {
     /// Returns the status message, or a fallback if no server responds in time.
     private static func sentence(_ path: String, _ text: @escaping @Sendable () async throws -> String) async -> String
     {
-        let answer = await Patience.value(within: patience) { try? await text() } ?? nil
+        let answer = await BoundedWait.value(within: queryTimeout) { try? await text() } ?? nil
         return answer ?? "waiting for \(path); no server answers"
     }
 
@@ -112,7 +112,7 @@ package struct WaitingLine: Sendable {
     }
 }
 
-extension WaitingLine {
+extension WaitReporter {
     /// Creates a reporter that also writes to logs, for commands that wait for their turn.
     init(_ context: ToolContext, path: String, session: SessionID = .none, isQuiet: Bool) {
         self.init(console: context.console, path: path, session: session, isQuiet: isQuiet, isLogged: true)

@@ -2,7 +2,7 @@ import ConclaveSystem
 
 /// Releases a lock, lease or leadership after the user's command has ended. It waits only briefly for an unresponsive
 /// server, because the caller is waiting for the exit status.
-struct GivingUp: Sendable {
+struct TimedRelease: Sendable {
     private static let limit = Duration.seconds(2)
 
     let path: String
@@ -10,7 +10,7 @@ struct GivingUp: Sendable {
 
     /// - Parameter body: Performs the release. On timeout it is not cancelled, and continues while this process exits.
     func run(_ body: @escaping @Sendable () async -> Void) async {
-        guard await Patience.value(within: Self.limit, body) == nil else { return }
+        guard await BoundedWait.value(within: Self.limit, body) == nil else { return }
         console.errorLine(
             "\(Tool.name): no server answers; \(path) will be released when the session expires"
         )
@@ -18,7 +18,7 @@ struct GivingUp: Sendable {
 }
 
 /// Waits for an operation with a timeout.
-enum Patience {
+enum BoundedWait {
     /// Returns the result of `body`, or `nil` if it takes longer than `limit`, in which case it continues in the
     /// background. Cancellation does not end the wait.
     static func value<R: Sendable>(within limit: Duration, _ body: @escaping @Sendable () async -> R) async -> R? {

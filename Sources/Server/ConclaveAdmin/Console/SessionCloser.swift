@@ -4,8 +4,8 @@ import ConclaveTransport
 
 /// Closes a client's session from the console. Only the super user may do this, because sessions have no ACL and any
 /// caller can invent a digest identity.
-struct SessionEnding {
-    private static let patienceMilliseconds: Int64 = 10_000
+struct SessionCloser {
+    private static let timeoutMilliseconds: Int64 = 10_000
 
     let context: AdminContext
     let caller: AdminCaller
@@ -20,7 +20,7 @@ struct SessionEnding {
             throw HTTPError(404, "this server knows no such session; end a local session at its own server")
         }
         let write = context.host.beginClose(session, of: caller)
-        let deadline = context.loop.now.advanced(byMilliseconds: Self.patienceMilliseconds)
+        let deadline = context.loop.now.advanced(byMilliseconds: Self.timeoutMilliseconds)
         context.repeating(everyMilliseconds: 2) {
             guard let code = context.host.endWrite(write, abandoning: context.loop.now >= deadline) else {
                 return false

@@ -5,7 +5,7 @@ import ConclaveTransport
 
 /// Polls the other servers with `srvr` while a user has the console open. A follower has no other way to learn their
 /// state.
-final class PeerWatch {
+final class PeerPoller {
     private static let roundMilliseconds: Int64 = 1_000
     /// The age after which the results of a polling round are no longer shown.
     private static let keptMilliseconds: Int64 = 6_000

@@ -7,17 +7,17 @@ import ConclaveTransport
 
 /// An HTTP client for a server's admin port, which opens its single connection on demand. Calls block, but return early
 /// if their task is cancelled.
-final class AdminLink {
-    typealias Failure = HTTPAnswer.Failure
+final class AdminClient {
+    typealias Failure = AdminResponse.Failure
 
     private let address: AdminAddress
     private let tls: TLSSource?
     private let connectMilliseconds: Int64
     private let loop: EventLoop
-    private var line: Line?
+    private var channel: Channel?
 
     /// The interval at which a blocked call checks whether its task has been cancelled.
-    private static let glanceMilliseconds: Int64 = 200
+    private static let pollMilliseconds: Int64 = 200
 
     /// - Parameter tls: `nil` for plain HTTP.
     init(_ address: AdminAddress, tls: TLSSource?, connectMilliseconds: Int64) throws(ZooKeeperError) {
@@ -27,10 +27,10 @@ final class AdminLink {
 
     deinit { loop.shutdown() }
 
-    func ask(_ request: [UInt8]) throws(Failure) -> HTTPAnswer {
-        if let line {
+    func ask(_ request: [UInt8]) throws(Failure) -> AdminResponse {
+        if let channel {
             // The server closes idle connections, so a failure on a reused connection is retried on a new one.
-            do { return try ask(request, on: line) } catch { if Task.isCancelled { throw error } }
+            do { return try ask(request, on: channel) } catch { if Task.isCancelled { throw error } }
         }
         // Reload the TLS files, because a continuous backup can outlive its certificate and its CA. If a new file is
         // unusable, the old credentials stay in use.
@@ -38,31 +38,33 @@ final class AdminLink {
         return try ask(request, on: try connect())
     }
 
-    private func ask(_ request: [UInt8], on line: Line) throws(Failure) -> HTTPAnswer {
-        self.line = nil
+    private func ask(_ request: [UInt8], on channel: Channel) throws(Failure) -> AdminResponse {
+        self.channel = nil
         do {
-            let answer: HTTPAnswer = try wait(Int64(HTTPLimits.fileAnswerTime.value) * 1_000) { line.send(request, $0) }
-            self.line = line
+            let answer: AdminResponse = try wait(Int64(HTTPLimits.fileAnswerTime.value) * 1_000) {
+                channel.send(request, $0)
+            }
+            self.channel = channel
             return answer
         } catch {
-            loop.submit { line.close() }
+            loop.submit { channel.close() }
             throw error
         }
     }
 
-    private func connect() throws(Failure) -> Line {
+    private func connect() throws(Failure) -> Channel {
         let addresses: [SocketAddress]
         do { addresses = try Resolver.resolve(host: address.host, port: address.port) } catch {
             throw Failure(message: error.message)
         }
         var failure = Failure(message: "the name has no address")
         for target in addresses {
-            let (line, share) = (Line(loop), max(1, connectMilliseconds / Int64(addresses.count)))
+            let (channel, share) = (Channel(loop), max(1, connectMilliseconds / Int64(addresses.count)))
             do {
                 // The TCP connect and the TLS handshake each time out after `share`, so this longer timeout is only a
                 // backstop.
-                try wait(3 * share) { [host = address.host, tls] in line.dial(target, host, tls, share, $0) } as Void
-                return line
+                try wait(3 * share) { [host = address.host, tls] in channel.dial(target, host, tls, share, $0) } as Void
+                return channel
             } catch { failure = Failure(message: "cannot connect: \(error.message)") }
         }
         throw failure
@@ -76,7 +78,7 @@ final class AdminLink {
         loop.submit { work { results.send($0) } }
         while !Task.isCancelled, SystemClock.now() < deadline {
             loop.submit { [loop] in
-                _ = loop.schedule(at: loop.now.advanced(byMilliseconds: Self.glanceMilliseconds)) { results.send(nil) }
+                _ = loop.schedule(at: loop.now.advanced(byMilliseconds: Self.pollMilliseconds)) { results.send(nil) }
             }
             for case let result? in results.receive() { return try result.get() }
         }
@@ -85,14 +87,14 @@ final class AdminLink {
 }
 
 // SAFETY: After `init`, an instance is used only on its event loop, in submitted work and in callbacks.
-private final class Line: ConnectionDelegate, @unchecked Sendable {
-    typealias Failure = HTTPAnswer.Failure
+private final class Channel: ConnectionDelegate, @unchecked Sendable {
+    typealias Failure = AdminResponse.Failure
 
     private let loop: EventLoop
     private var link: Connection?
     private var head: [UInt8] = []
-    private var answer: HTTPAnswer?
-    private var completion: ((Result<HTTPAnswer, Failure>) -> Void)?
+    private var answer: AdminResponse?
+    private var completion: ((Result<AdminResponse, Failure>) -> Void)?
     private var ending = Failure(
         message: "the server has closed the connection; is this the admin port, and does it expect https?")
 
@@ -120,7 +122,7 @@ private final class Line: ConnectionDelegate, @unchecked Sendable {
         }
     }
 
-    func send(_ request: [UInt8], _ done: @escaping (Result<HTTPAnswer, Failure>) -> Void) {
+    func send(_ request: [UInt8], _ done: @escaping (Result<AdminResponse, Failure>) -> Void) {
         guard let link else { return done(.failure(ending)) }
         (head, answer, completion) = ([], nil, done)
         link.send(request)
@@ -133,7 +135,7 @@ private final class Line: ConnectionDelegate, @unchecked Sendable {
         let bytes = part.withUnsafeBufferPointer { Array($0) }
         if answer == nil {
             head += bytes
-            do { answer = try HTTPAnswer(beginning: head) } catch { return end(.failure(error)) }
+            do { answer = try AdminResponse(beginning: head) } catch { return end(.failure(error)) }
         } else {
             answer?.append(bytes[...])
         }
@@ -159,5 +161,5 @@ private final class Line: ConnectionDelegate, @unchecked Sendable {
         }
     }
 
-    private func end(_ result: Result<HTTPAnswer, Failure>) { completion.take()?(result) }
+    private func end(_ result: Result<AdminResponse, Failure>) { completion.take()?(result) }
 }

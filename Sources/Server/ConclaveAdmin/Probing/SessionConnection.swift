@@ -5,7 +5,7 @@ import ConclaveCore
 ///
 /// Servers exchange this record as a line in the format of `cons`, optionally with the extra fields `idle` and
 /// `watches`.
-struct SessionContact: Equatable {
+struct SessionConnection: Equatable {
     private static let lineBytes = 1_024
 
     let session: SessionID
@@ -27,7 +27,7 @@ struct SessionContact: Equatable {
     }
 }
 
-extension SessionContact {
+extension SessionConnection {
     /// Parses a line of `cons`. Returns `nil` unless the line describes a connection that has a session.
     init?(line: ArraySlice<UInt8>) {
         guard line.count <= Self.lineBytes, line.last == UInt8(ascii: ")"),

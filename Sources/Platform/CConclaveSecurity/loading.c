@@ -4,7 +4,7 @@
 
 #include <dlfcn.h>
 
-// Libraries are never closed: they register handlers for the ends of threads.
+// The libraries are never unloaded, because they register handlers that run when a thread exits.
 
 #define FIND(result, name, parameters) \
     if (!(functions->name = dlsym(library, #name))) return "has no function " #name;

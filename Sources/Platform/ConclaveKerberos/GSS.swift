@@ -28,9 +28,9 @@ struct GSS: @unchecked Sendable {
         return String(cString: realm)
     }
 
-    /// Calls a function with bytes, and takes the bytes that it makes.
+    /// Calls a GSS-API function with an input buffer, and copies and frees its output buffer.
     ///
-    /// - Returns: also whether the function wants another token.
+    /// - Returns: the output, and whether the function needs another token from the peer.
     @discardableResult
     func call(
         _ bytes: [UInt8] = [],
@@ -43,7 +43,7 @@ struct GSS: @unchecked Sendable {
         }
         let made = take(&output)
         guard status > 1 else { return (made, status == 1) }
-        // The mechanism's own words say more, where the general ones only say that something has failed.
+        // Omit the major status if it is the generic GSS_S_FAILURE, because the minor status then has the real reason.
         let unspecified: UInt32 = 13 << 16
         let texts = [status == unspecified ? "" : text(status, kind: 1), detail == 0 ? "" : text(detail, kind: 2)]
         let start = Self.outages.contains(Int32(bitPattern: detail)) ? Self.outageStart : "Kerberos: "
@@ -54,7 +54,8 @@ struct GSS: @unchecked Sendable {
     static func isOutage(_ error: SecurityError) -> Bool { error.description.hasPrefix(outageStart) }
 
     private static let outageStart = "Kerberos is unavailable: "
-    /// `KRB5_KDC_UNREACH`, `KRB5_REALM_CANT_RESOLVE` and `KRB5KDC_ERR_SVC_UNAVAILABLE`.
+    /// The error codes that mean that no KDC is available: `KRB5_KDC_UNREACH`, `KRB5_REALM_CANT_RESOLVE` and
+    /// `KRB5KDC_ERR_SVC_UNAVAILABLE`.
     private static let outages: [Int32] = [-1_765_328_228, -1_765_328_164, -1_765_328_355]
 
     private func text(_ code: UInt32, kind: Int32) -> String {

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveSystem
 
-/// The library's objects for one side of one login. Every call may block; one thread at a time.
+/// The GSS-API objects for one side of one login. Every call may block, and only one thread may use them at a time.
 final class KerberosContext {
     private let library: GSS
     private var functions: conclave_gss_functions { library.functions }
@@ -14,20 +14,22 @@ final class KerberosContext {
 
     private static let (mutual, integrity, anonymous): (UInt32, UInt32, UInt32) = (2, 32, 64)
 
-    /// A server's.
+    /// Creates the server's side of a login.
     init(accepting keys: KerberosKeys) throws(SecurityError) {
         library = try GSS.shared.get()
         if let principal = keys.principal { try name(principal, as: functions.GSS_KRB5_NT_PRINCIPAL_NAME) }
         try acquire(service, usage: 2, keys.keytab.map { [("keytab", $0)] } ?? [])
     }
 
-    /// A client's. Without a keytab it uses the tickets of the environment.
+    /// Creates the client's side of a login. Without a keytab, it uses the user's default ticket cache.
     init(dialling service: String, at host: String, keytab: String?) throws(SecurityError) {
         library = try GSS.shared.get()
         try name("\(service)@\(host)", as: functions.GSS_C_NT_HOSTBASED_SERVICE)
-        // Tickets of its own, so that those of whoever runs the program are neither used nor replaced.
+        // With a keytab, use a private in-memory ticket cache, so that the user's tickets are neither used nor
+        // replaced.
         if let keytab {
-            // The library would speak of a missing credentials cache. A name with a colon says its own kind.
+            // Check that the keytab is readable, because the library would misleadingly report a missing credentials
+            // cache. A name with a colon has a type prefix and is not a plain path.
             if !keytab.contains(":") {
                 do { _ = try PrivateFile.read(keytab, limitBytes: Limits.keyFile.value) } catch {
                     throw SecurityError("Kerberos: the keytab \(error)")
@@ -58,7 +60,7 @@ final class KerberosContext {
         return step
     }
 
-    /// Judges a ticket.
+    /// Verifies a client's ticket, and returns the client's principal and the token to send back.
     func accept(_ token: [UInt8]) throws(SecurityError) -> (principal: String, answer: [UInt8]) {
         var granted: UInt32 = 0
         let step = try library.call(token) {
@@ -86,7 +88,8 @@ final class KerberosContext {
         }
     }
 
-    /// - Parameter usage: 1 to dial, 2 to accept.
+    /// Acquires the credential for this side of the login.
+    /// - Parameter usage: 1 for a client (GSS_C_INITIATE), or 2 for a server (GSS_C_ACCEPT).
     private func acquire(_ name: OpaquePointer?, usage: Int32, _ settings: [(String, String)]) throws(SecurityError) {
         let texts = settings.flatMap { [$0, $1] }.map { text in
             let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: text.utf8CString.count)

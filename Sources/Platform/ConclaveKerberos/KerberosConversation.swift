@@ -1,19 +1,20 @@
 import ConclaveIdentity
 import ConclaveSystem
 
-/// What a server accepts tickets with.
+/// The keys and name mapping rules that a server needs to accept Kerberos logins.
 package struct KerberosService: Sendable {
     let keys: KerberosKeys
     let names: KerberosNames
     let realm: String?
 
-    /// Finds out that the key is there. Blocks. The keytab is read again for every login, so it may be replaced.
+    /// Checks that the keytab contains the server's key. Blocks. The keytab is read again for every login, so it can be
+    /// replaced while the server runs.
     package init(_ keys: KerberosKeys, _ names: KerberosNames) throws(SecurityError) {
         _ = try KerberosContext(accepting: keys)
         (self.keys, self.names, realm) = (keys, names, try GSS.shared.get().defaultRealm)
     }
 
-    /// Why the library may be unable to remember the tickets that it has seen, without which it accepts none. Blocks.
+    /// Returns a warning if the library cannot write its replay cache, without which it rejects every ticket. Blocks.
     package static func replayCacheProblem(in environment: [String: String]) -> String? {
         guard environment["KRB5RCACHENAME"] == nil, environment["KRB5RCACHETYPE"] == nil else { return nil }
         let folder = environment["KRB5RCACHEDIR"] ?? environment["TMPDIR"] ?? "/var/tmp"
@@ -23,13 +24,14 @@ package struct KerberosService: Sendable {
     }
 }
 
-/// One side of one login by the SASL mechanism GSSAPI, without a layer of protection behind it. Source: RFC 4752.
+/// One side of one login with the SASL mechanism GSSAPI, without a SASL security layer. Source: RFC 4752.
 ///
 /// ```
 /// client ── ticket ─▶   ◀─ proof ──   ── empty ─▶   ◀─ offer ──   ── choice ─▶ server
 /// ```
 ///
-/// The proof and the empty token are left out for a client that asks for none. Only a ``KerberosWorker`` touches the state.
+/// The server's proof and the empty token are skipped if the client does not request mutual authentication. Only a
+/// ``KerberosWorker`` accesses the state.
 // SAFETY: Only `step` uses `stage`. Its owner gives all steps to one worker, which runs them one after the other.
 package final class KerberosConversation: @unchecked Sendable {
     private enum Stage {
@@ -42,14 +44,14 @@ package final class KerberosConversation: @unchecked Sendable {
         case over
     }
 
-    /// The layer "none", and no size of messages.
+    /// The message that offers or chooses no security layer (1), with a maximum message size of 0.
     private static let noLayer: [UInt8] = [1, 0, 0, 0]
 
     private var stage: Stage
 
     package init(accepting service: KerberosService) { stage = .accepting(service) }
 
-    /// The first step takes an empty token.
+    /// Creates the client's side of a login. Pass an empty token to its first step.
     package init(dialling service: String, at host: String, keytab: String?) {
         stage = .dialling(service: service, host: host, keytab: keytab)
     }
@@ -72,7 +74,8 @@ package final class KerberosConversation: @unchecked Sendable {
             guard choice.count >= 4, choice[0] == 1 else {
                 throw SecurityError("the client wants a SASL security layer")
             }
-            // A name behind the choice says for whom the client wants to act. As at Apache's server it is itself all the same.
+            // An authorization id may follow the first four bytes. Like Apache's server, ignore it and use the
+            // authenticated user.
             return .accepted(user: user)
         case .dialling(let service, let host, let keytab):
             stage = .awaitingProof(try KerberosContext(dialling: service, at: host, keytab: keytab))

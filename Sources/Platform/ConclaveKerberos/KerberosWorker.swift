@@ -3,7 +3,8 @@ import ConclaveIdentity
 import ConclaveSystem
 import Synchronization
 
-/// Takes the steps of logins one after the other, on a thread that exists while there are any: a loop must not wait for them.
+/// Runs the blocking steps of Kerberos logins one at a time, away from the event loop. Its thread exists only while
+/// there are steps to run.
 package final class KerberosWorker: Sendable {
     private struct State {
         var jobs = RingBuffer<@Sendable () -> Void>()
@@ -13,16 +14,16 @@ package final class KerberosWorker: Sendable {
     private let limit: Int
     private let state = Mutex(State())
 
-    /// - Parameter limit: how many steps may wait; others fail.
+    /// - Parameter limit: how many steps may be queued. Further steps complete with `.busy`.
     package init(limit: Int) { self.limit = limit }
 
-    /// `completion` is called once, on any thread.
+    /// Queues the next step of a login. `completion` is called once, on any thread.
     package func step(
         _ conversation: KerberosConversation, _ token: [UInt8], _ completion: @escaping @Sendable (KerberosStep) -> Void
     ) {
         let isTaken = state.withLock { state in
             guard state.jobs.count < limit else { return false }
-            // Without a thread it is as busy as with too many steps.
+            // If the thread cannot start, the step completes with `.busy`, as it does when the queue is full.
             if !state.isRunning { state.isRunning = (try? ThreadHandle(name: "conclave-login") { self.work() }) != nil }
             guard state.isRunning else { return false }
             state.jobs.append {

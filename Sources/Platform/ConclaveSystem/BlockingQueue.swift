@@ -3,13 +3,14 @@ import Synchronization
 
 /// A bounded queue between threads whose readers may block.
 ///
-/// For the threads that do blocking work (storage); event loops have their own way of being woken. A hand-over costs two system calls,
-/// one to sleep and one to wake. With glibc's condition variable it costs a third.
+/// It is meant for threads that do blocking work, such as storage; event loops have their own wake-up mechanism.
+/// Passing an element costs two system calls, one to sleep and one to wake. A glibc condition variable would cost a
+/// third.
 package final class BlockingQueue<Element: Sendable>: Sendable {
     private struct State {
         var elements: [Element] = []
         var isClosed = false
-        /// Readers that wait, or are about to, and have not been signalled.
+        /// The number of readers that are waiting, or are about to, and have not been signalled yet.
         var sleepers = 0
     }
 
@@ -17,7 +18,7 @@ package final class BlockingQueue<Element: Sendable>: Sendable {
     private let wakeUps = DispatchSemaphore(value: 0)
     private let limit: Int
 
-    /// - Parameter limit: how many elements may wait; the sender is refused beyond.
+    /// - Parameter limit: the most elements that the queue holds. Beyond that, ``send(_:)`` returns `false`.
     package init(limit: Int) { self.limit = limit }
 
     /// Adds an element, waking the readers.
@@ -31,10 +32,10 @@ package final class BlockingQueue<Element: Sendable>: Sendable {
         }
     }
 
-    /// Lets the readers finish what is queued and then see the end.
+    /// Closes the queue. Readers still receive the queued elements, and after that an empty array.
     package func close() { change { $0.isClosed = true } }
 
-    /// Takes everything queued, waiting for something if there is nothing.
+    /// Removes and returns all queued elements, blocking while the queue is empty.
     /// - Returns: an empty array once the queue is closed and empty.
     package func receive() -> [Element] {
         while true {
@@ -50,7 +51,7 @@ package final class BlockingQueue<Element: Sendable>: Sendable {
 
     private func change<Result: Sendable>(_ body: (inout State) -> Result) -> Result {
         let (result, sleepers) = state.withLock { (body(&$0), exchange(&$0.sleepers, with: 0)) }
-        // Not under the lock: a reader would wake, find it taken, and have to be woken again.
+        // Signal outside the lock. Otherwise a reader would wake up, find the lock taken, and go back to sleep.
         for _ in 0..<sleepers { wakeUps.signal() }
         return result
     }

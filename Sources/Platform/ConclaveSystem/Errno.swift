@@ -7,7 +7,7 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     @inlinable
     package init(rawValue: Int32) { self.rawValue = rawValue }
 
-    /// What the last failed call of this thread left behind.
+    /// The error of this thread's last failed system call.
     package static var current: Errno { Errno(rawValue: errno) }
 
     package static let interrupted = Errno(rawValue: EINTR)
@@ -33,17 +33,17 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     package static let familyNotSupported = Errno(rawValue: EAFNOSUPPORT)
     package static let cancelled = Errno(rawValue: ECANCELED)
 
-    /// Whether the process, the system or the kernel's memory has no room for one more descriptor or socket.
+    /// Whether a descriptor or socket could not be created because of a descriptor limit or a lack of kernel memory.
     package var isDescriptorShortage: Bool {
         self == .tooManyOpenFiles || self == .tooManyOpenFilesInSystem || self == .noBuffers || self == .noMemory
     }
 
-    /// Whether this machine does not have an address, or none of its kind.
+    /// Whether the error means that this machine lacks the requested address or its whole address family.
     package var isAddressMissing: Bool { self == .addressNotAvailable || self == .familyNotSupported }
 
     package var description: String {
-        // strerror_r has two signatures in the wild. strerror gives constant texts for the numbers the system makes, so
-        // two threads cannot disturb each other.
+        // strerror_r has two incompatible signatures, so use strerror. It returns constant strings for known error
+        // numbers, which makes it safe to call from several threads.
         guard let text = strerror(rawValue) else { return "error \(rawValue)" }
         return String(cString: text)
     }
@@ -52,7 +52,7 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
 /// A call into the operating system failed.
 package struct SystemError: Error, Equatable, Sendable, CustomStringConvertible {
     package let errno: Errno
-    /// The C function, and what it was asked to do if that helps a person.
+    /// The name of the C function that failed, with its argument if that makes the message clearer.
     package let call: String
 
     package init(_ call: String, errno: Errno = .current) {

@@ -1,16 +1,16 @@
 import ConclaveCore
 
-/// Tells a program's own code of events: one at a time, in order, in a task of its own. So whoever has an event never waits for that
-/// code, and may hold a lock.
+/// Delivers events to an application's listener, one at a time and in order, from a separate task. The code that
+/// reports an event never waits for the listener, so it may hold a lock.
 ///
-/// Events beyond ``Limits/untoldEvents`` push out the oldest ones.
+/// If more than ``Limits/untoldEvents`` events are waiting, the oldest are dropped.
 package final class EventDispatcher<Event: Sendable>: Sendable {
     private let events: AsyncStream<Event>.Continuation
     private let task: Task<Void, Never>
 
     /// - Parameters:
     ///   - executor: where the listener runs; `nil` for the system's threads.
-    ///   - listener: hears each event.
+    ///   - listener: is called with each event.
     package init(on executor: (any TaskExecutor)? = nil, _ listener: @escaping @Sendable (Event) -> Void) {
         let (stream, events) = AsyncStream<Event>.makeStream(
             bufferingPolicy: .bufferingNewest(Limits.untoldEvents.value))
@@ -20,12 +20,12 @@ package final class EventDispatcher<Event: Sendable>: Sendable {
         }
     }
 
-    /// Hands over an event. Any thread.
+    /// Queues an event for the listener. Any thread may call this.
     package func tell(_ event: Event) { events.yield(event) }
 
-    /// There will be no more events; what is told afterwards is dropped.
+    /// Ends the stream of events. Events that are reported afterwards are dropped.
     package func finish() { events.finish() }
 
-    /// Returns when the listener has heard everything up to ``finish()``. Not affected by cancellation.
+    /// Returns when the listener has handled every event reported before ``finish()``. Ignores cancellation.
     package func untilHeard() async { await task.value }
 }

@@ -1,9 +1,9 @@
 import CConclavePlatform
 import ConclaveLibC
 
-/// An open file, socket or pipe of this process: the plain number, without ownership.
+/// The descriptor number of an open file, socket or pipe. The value does not own the descriptor.
 ///
-/// Whoever opened it closes it, once. Everything made here is closed on exec.
+/// The code that opened a descriptor must close it exactly once. All descriptors created here are closed on exec.
 package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     package let rawValue: Int32
 
@@ -14,10 +14,11 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     package static let standardOutput = FileDescriptor(rawValue: 1)
     package static let standardError = FileDescriptor(rawValue: 2)
 
-    /// close(2). An interrupted close is not repeated: the number is free already on Linux and may be somebody else's.
+    /// Calls close(2). An interrupted call is not retried, because Linux has already freed the number and another
+    /// thread may have reused it.
     package func close() { _ = systemClose(rawValue) }
 
-    /// read(2), once, repeated when interrupted.
+    /// Makes one read(2) call, retrying if a signal interrupts it.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> TransferResult {
         while true {
             let count = ConclaveLibC.read(rawValue, buffer.baseAddress, buffer.count)
@@ -26,7 +27,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// write(2), once, repeated when interrupted. A pipe without a reader raises SIGPIPE; see
+    /// Makes one write(2) call, retrying if a signal interrupts it. A pipe without a reader raises SIGPIPE; see
     /// ``Signals/ignoreBrokenPipe()``.
     package func write(_ bytes: UnsafeRawBufferPointer) -> TransferResult {
         while true {
@@ -36,7 +37,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// write(2) until everything is written. Blocks, also if the descriptor does not.
+    /// Writes all bytes. Blocks even if the descriptor is non-blocking.
     package func writeAll(_ bytes: some Collection<UInt8>) throws(SystemError) {
         let whole = Array(bytes)
         var sent = 0
@@ -50,7 +51,8 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// read(2) of at most so many bytes; none at the end. Blocks, also if the descriptor does not.
+    /// Reads at most `limit` bytes, and returns an empty array at the end of the file. Blocks even if the descriptor is
+    /// non-blocking.
     package func readSome(upTo limit: Int) throws(SystemError) -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: limit)
         while true {
@@ -62,20 +64,21 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// Throws what closing would report, and leaves it open. NFS tells of a full disk no sooner; see close(2).
+    /// Throws any delayed write error that close(2) would report, but leaves the descriptor open. NFS may not report a
+    /// full disk until a file is closed.
     package func checkWrites() throws(SystemError) {
         let copy = fcntl(rawValue, F_DUPFD_CLOEXEC, 0)
         guard copy >= 0, systemClose(copy) != 0, errno != EINTR else { return }
         throw SystemError("close")
     }
 
-    /// poll(2). O_NONBLOCK is left alone, because other processes may share it.
+    /// Waits with poll(2) instead of clearing O_NONBLOCK, because other processes may share that flag.
     private func wait(for event: Int32) throws(SystemError) {
         var entry = pollfd(fd: rawValue, events: Int16(event), revents: 0)
         guard poll(&entry, 1, -1) >= 0 || errno == EINTR else { throw SystemError("poll") }
     }
 
-    /// fcntl(F_SETFL): switches O_NONBLOCK.
+    /// Sets or clears O_NONBLOCK.
     package func setNonBlocking(_ isOn: Bool = true) throws(SystemError) {
         let flags = fcntl(rawValue, F_GETFL)
         guard flags >= 0 else { throw SystemError("fcntl(F_GETFL)") }
@@ -84,41 +87,41 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
     }
 
-    /// fcntl(F_SETFD, FD_CLOEXEC).
+    /// Sets FD_CLOEXEC, so that programs started by this process do not inherit the descriptor.
     package func setCloseOnExec() throws(SystemError) {
         guard fcntl(rawValue, F_SETFD, FD_CLOEXEC) >= 0 else { throw SystemError("fcntl(F_SETFD)") }
     }
 
-    /// Whether this one, just opened, is among the last ones that the process may have.
+    /// Whether this newly opened descriptor is among the last `count` that the process's limit allows.
     ///
-    /// The system gives out the lowest free number: all below it are taken, so fewer than `count` are left if it lies among the
-    /// highest `count`.
+    /// The system always assigns the lowest free number. So if this number is among the highest `count`, fewer than
+    /// `count` descriptors are left.
     package func isAmongLast(_ count: Int) -> Bool {
         guard count > 0, let limit = ProcessStatistics.descriptorLimits()?.soft else { return false }
         return Int(rawValue) >= limit - min(count, limit)
     }
 
-    /// isatty(3).
+    /// Whether the descriptor refers to a terminal, according to isatty(3).
     package var isTerminal: Bool { isatty(rawValue) == 1 }
 
-    /// open(2) of /dev/null: a number to give up when there are no others left.
+    /// Opens /dev/null as a spare descriptor, which the caller can close when the process runs out of descriptors.
     package static func reserve() throws(SystemError) -> FileDescriptor {
         let number = open("/dev/null", O_RDONLY | O_CLOEXEC)
         guard number >= 0 else { throw SystemError("open /dev/null") }
         return FileDescriptor(rawValue: number)
     }
 
-    /// Opens what is missing of the standard input, output and error (`command <&-`): else the next files and sockets
-    /// would get these numbers, and what is written for people would go there.
+    /// Opens /dev/null in place of a closed standard input, output or error (`command <&-`). Otherwise the next files
+    /// and sockets would get these numbers, and messages for the user would be written to them.
     ///
-    /// They are opened the wrong way round, so that using them fails as it would have.
+    /// Input is opened for writing and output for reading, so that using them still fails.
     package static func holdStandard() {
         for standard in [standardInput, standardOutput, standardError] where fcntl(standard.rawValue, F_GETFD) < 0 {
             _ = open("/dev/null", (standard == standardInput ? O_WRONLY : O_RDONLY) | O_CLOEXEC)
         }
     }
 
-    /// pipe(2), both ends non-blocking and closed on exec.
+    /// Creates a pipe whose ends are both non-blocking and closed on exec.
     package static func pipe() throws(SystemError) -> (read: FileDescriptor, write: FileDescriptor) {
         var ends: (Int32, Int32) = (-1, -1)
         let result = withUnsafeMutableBytes(of: &ends) { raw in
@@ -147,16 +150,16 @@ private func systemPipe(_ ends: UnsafeMutablePointer<Int32>) -> Int32 {
     ConclaveLibC.pipe(ends)
 }
 
-/// What one read or write came to. Not an error type, because on a non-blocking descriptor "not now" is the normal
-/// case.
+/// The result of one read or write. It is not an error type, because EAGAIN is normal on a non-blocking descriptor.
 package enum TransferResult: Equatable, Sendable {
-    /// So many bytes; 0 from a read means that the other side has finished.
+    /// The number of bytes transferred. A read of 0 bytes means the end of the stream.
     case bytes(Int)
     /// EAGAIN: wait until the descriptor is ready.
     case wouldBlock
     case failed(Errno)
 
-    /// Reads the return value of a transfer and errno; `nil` if it was interrupted and must be repeated.
+    /// Interprets the return value of a read or write, and errno. Returns `nil` if the call was interrupted and must be
+    /// retried.
     @inline(__always)
     init?(_ count: Int) {
         if count >= 0 {

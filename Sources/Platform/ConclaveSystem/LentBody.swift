@@ -3,8 +3,9 @@ import Synchronization
 /// A closure that is neither `Sendable` nor escaping, lent to another task while the task that owns it waits.
 ///
 /// It runs on the owner's actor, whichever task calls it.
-// SAFETY: The owner waits during the loan. Only the task that sets `hasBegun` takes `body` and writes `result`; others read
-// `result` after `hasEnded`. The owner takes it last, provided that no call of `run` outlives the borrower.
+// SAFETY: The owner waits during the loan. Only the task that sets `hasBegun` takes `body` and writes `result`. Other
+// tasks read `result` only after `hasEnded` is set. The owner takes `result` last, provided that no call of `run`
+// outlives the borrower.
 package final class LentBody<R, Failure: Error>: @unchecked Sendable {
     private let hasBegun = Atomic(false)
     private let hasEnded = Atomic(false)
@@ -14,16 +15,17 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
 
     private init(owner: (any Actor)?) { self.owner = owner }
 
-    /// Lends the body, and runs it afterwards if the borrower has not.
+    /// Lends the body to `borrower`, and runs the body afterwards if the borrower has not run it.
     ///
-    /// - Parameter borrower: runs outside of the owner's actor, which the body may keep busy. It must wait for ``run()``.
+    /// - Parameter borrower: runs outside the owner's actor, which the body may keep busy. If the borrower calls
+    ///   ``run()``, it must wait for that call to return.
     package static func lend(
         _ body: () async throws(Failure) -> R, isolation: isolated (any Actor)? = #isolation,
         to borrower: @concurrent @Sendable (LentBody) async -> Void
     ) async -> Result<R, Failure> {
         let lent = LentBody(owner: isolation)
         await withoutActuallyEscaping(body) { body in
-            // Naming it keeps this closure on the owner's actor.
+            // Capturing `isolation` keeps this closure on the owner's actor.
             _ = isolation
             lent.body = body
             await borrower(lent)
@@ -36,9 +38,9 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
         return result
     }
 
-    /// Runs the body, unless that has begun before.
+    /// Runs the body, unless an earlier call has already started it.
     ///
-    /// - Returns: the error that it has ended with, if it has.
+    /// - Returns: the body's error, if the body has finished by throwing.
     @discardableResult
     package func run() async -> (any Error)? {
         if !hasBegun.exchange(true, ordering: .acquiringAndReleasing) { await run(on: owner) }
@@ -47,7 +49,7 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
     }
 
     private func run(on owner: isolated (any Actor)?) async {
-        // Taken, for nothing may refer to the body when the loan is over.
+        // Clear the property, because the non-escaping closure must have no references left when the loan ends.
         guard let body = body.take() else { return }
         do throws(Failure) {
             result = .success(try await body())
@@ -59,7 +61,8 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
 }
 
 extension TaskLocal {
-    /// As `withValue`, whose closure leaves the caller's actor unless it names it.
+    /// Like `withValue`, but keeps `body` on the caller's actor. The closure of `withValue` stays on that actor only if
+    /// it captures `isolation`.
     package func bind<R>(
         _ value: Value, isolation: isolated (any Actor)? = #isolation, during body: () async throws -> R
     ) async rethrows -> R {

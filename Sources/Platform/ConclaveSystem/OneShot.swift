@@ -1,19 +1,19 @@
 import Synchronization
 
-/// Something that happens once: the first value wins, everybody who waits or asks later gets it.
+/// A value that is set once, like a promise. The first value wins, and all current and later waiters receive it.
 ///
-/// Waiting is cancellable. Cost: one small lock. Inlinable, so that users in other modules have code made for their values:
-/// a published value wakes thousands who wait.
+/// Waiting is cancellable, and each operation takes a lock briefly. The type is inlinable so that other modules get
+/// specialised code, because one value may wake thousands of waiters.
 @usableFromInline
 package final class OneShot<Value: Sendable>: Sendable {
-    // Each continuation is resumed once: by whoever takes it out of here under the lock.
+    // Each continuation is resumed exactly once, by the caller that removes it from this state under the lock.
     @usableFromInline
     struct State {
         @usableFromInline var value: Value?
-        /// In the order in which they came, so that a simulated program always goes the same way.
+        /// The cancellable waiters in arrival order, which keeps simulations deterministic.
         @usableFromInline var waiters: [(number: UInt64, continuation: UnsafeContinuation<Value?, Never>)] = []
         @usableFromInline var nextWaiter: UInt64 = 0
-        /// Those who wait whatever happens to their task.
+        /// The waiters that ignore cancellation.
         @usableFromInline var lasting: [UnsafeContinuation<Value, Never>] = []
         @usableFromInline var observers: [@Sendable () -> Void] = []
 
@@ -30,7 +30,7 @@ package final class OneShot<Value: Sendable>: Sendable {
     @inlinable
     package var value: Value? { state.withLock { $0.value } }
 
-    /// Sets the value if there is none yet and wakes everybody. Returns whether this call was the one that set it.
+    /// Sets the value if there is none yet, and wakes all waiters. Returns whether this call set the value.
     @inlinable
     @discardableResult
     package func fire(_ value: Value) -> Bool {
@@ -47,7 +47,7 @@ package final class OneShot<Value: Sendable>: Sendable {
         return true
     }
 
-    /// Calls the observer once there is a value: at once if there is one, else on the thread that brings it.
+    /// Calls the observer immediately if the value is set, and otherwise later on the thread that sets it.
     @inlinable
     package func observe(_ observer: @escaping @Sendable () -> Void) {
         let isKnown = state.withLock { state in
@@ -57,7 +57,7 @@ package final class OneShot<Value: Sendable>: Sendable {
         if isKnown { observer() }
     }
 
-    /// Waits for the value, also in a task that is cancelled.
+    /// Waits for the value, even if the task is cancelled.
     @inlinable
     package func outcome() async -> Value {
         await withUnsafeContinuation { continuation in
@@ -69,7 +69,7 @@ package final class OneShot<Value: Sendable>: Sendable {
         }
     }
 
-    /// Waits for the value.
+    /// Waits for the value. Throws if the task is cancelled first.
     @inlinable
     package func wait() async throws(CancellationError) -> Value {
         let (known, number) = state.withLock { state -> (Value?, UInt64) in

@@ -3,8 +3,8 @@ import ConclaveLibC
 
 /// The machine's clocks.
 package enum SystemClock {
-    /// A moment on the clock that only goes forward and counts the time the machine is suspended:
-    /// clock_gettime(CLOCK_BOOTTIME) on Linux, mach_continuous_time on Darwin.
+    /// Reads the monotonic clock that keeps counting while the machine is suspended: CLOCK_BOOTTIME on Linux, and
+    /// mach_continuous_time on Darwin.
     package static func now() -> Instant {
         #if canImport(Darwin)
         let ticks = mach_continuous_time()

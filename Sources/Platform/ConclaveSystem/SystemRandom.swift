@@ -6,7 +6,7 @@ package struct SystemRandom: RandomNumberGenerator, Sendable {
 
     package mutating func next() -> UInt64 { source.next() }
 
-    /// So many random bytes.
+    /// Returns `count` random bytes.
     package static func bytes(_ count: Int) -> [UInt8] {
         var source = SystemRandom()
         var bytes: [UInt8] = []

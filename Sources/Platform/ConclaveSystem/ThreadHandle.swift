@@ -2,7 +2,7 @@ import CConclavePlatform
 import ConclaveLibC
 import Synchronization
 
-/// A thread of the operating system: pthread_create(3), joined once by whoever asks first.
+/// A POSIX thread. The first call of ``join()`` joins it; if there is none, it is detached when the handle is released.
 package final class ThreadHandle: Sendable {
     private enum State {
         case running(pthread_t)
@@ -23,7 +23,7 @@ package final class ThreadHandle: Sendable {
         #else
         var thread: pthread_t?
         #endif
-        // The defaults range from 128 KiB (Musl) to 8 MiB (Glibc).
+        // Set the stack size explicitly, because the defaults range from 128 KiB (musl) to 8 MiB (glibc).
         var attributes = pthread_attr_t()
         pthread_attr_init(&attributes)
         pthread_attr_setstacksize(&attributes, Self.stackBytes)
@@ -36,7 +36,7 @@ package final class ThreadHandle: Sendable {
         #if canImport(Glibc)
         box = Mutex(Box(state: .running(thread)))
         #else
-        // pthread_create succeeded, so it has filled this in.
+        // pthread_create succeeded, so `thread` is set.
         box = Mutex(Box(state: .running(thread!)))
         #endif
     }
@@ -58,17 +58,18 @@ package final class ThreadHandle: Sendable {
         }
     }
 
-    /// Names the calling thread, the first one of a process the process as well; cut at 15 bytes on Linux.
+    /// Names the calling thread. On Linux, the name is truncated to 15 bytes, and naming the main thread also names the
+    /// process.
     package static func nameCurrent(_ name: String) { name.withCString { conclave_name_thread($0) } }
 
-    /// Has the calling thread do nothing for a while: nanosleep(2). For threads that only wait for something outside.
+    /// Puts the calling thread to sleep. Use this only on threads that do nothing but wait for an external event.
     package static func pause(milliseconds: Int) {
         var wanted = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)
         var left = timespec()
         while nanosleep(&wanted, &left) != 0, errno == EINTR { wanted = left }
     }
 
-    /// A number that differs between all threads that run now: pthread_self(3). Never 0.
+    /// An identifier of the calling thread that is unique among the running threads and is never 0.
     package static var currentID: UInt {
         #if canImport(Glibc)
         UInt(pthread_self())
@@ -92,7 +93,7 @@ private final class StartArgument: Sendable {
 private func runThread(_ argument: UnsafeMutableRawPointer) -> UnsafeMutableRawPointer? { start(argument) }
 #else
 private func runThread(_ argument: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-    // ThreadHandle always passes its argument.
+    // ThreadHandle never passes a null argument to pthread_create.
     start(argument!)
 }
 #endif

@@ -1,7 +1,7 @@
 import CConclaveSecurity
 import ConclaveIdentity
 
-/// A private key on the curve P-256 with its certificate. The library makes keys and signatures.
+/// A P-256 private key with its certificate. OpenSSL generates the keys and signatures.
 package struct CertifiedKey: Sendable {
     package let certificate: Certificate
     private let key: Owned
@@ -9,7 +9,7 @@ package struct CertifiedKey: Sendable {
 
     /// Makes a new key.
     ///
-    /// - Parameter authority: who signs; `nil` for the new key itself.
+    /// - Parameter authority: the CA that signs the certificate, or `nil` for a self-signed certificate.
     package init(_ draft: CertificateDraft, signedBy authority: CertifiedKey?) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
         let key = try Self.makeKey(library)
@@ -20,12 +20,12 @@ package struct CertifiedKey: Sendable {
         (self.key, self.library) = (key, library)
     }
 
-    /// Reads what ``pem()`` has made. Blocks.
+    /// Reads a file in the format that ``pem()`` returns. Blocks.
     package init(file: String) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
         let own = try OwnKey(StoreFile(file), library)
         let key = own.key
-        // The identifier of the curve.
+        // These bytes are the DER encoding of the object identifier of P-256.
         guard key.use({ library.encode($0, library.i2d_PUBKEY) }).contains([0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7])
         else { throw SecurityError("the key in \(file) is not on the curve P-256") }
         certificate = own.certificate
@@ -34,7 +34,7 @@ package struct CertifiedKey: Sendable {
 
     package var certificatePEM: String { PEM.text("CERTIFICATE", certificate.der) }
 
-    /// The key without a password, then the certificate.
+    /// Returns the unencrypted private key followed by the certificate, in PEM.
     package func pem() throws(SecurityError) -> String {
         let wrapped = Owned(key.use { library.EVP_PKEY2PKCS8($0) }, library.PKCS8_PRIV_KEY_INFO_free)
         let der = wrapped?.use { library.encode($0, library.i2d_PKCS8_PRIV_KEY_INFO) } ?? []
@@ -42,7 +42,8 @@ package struct CertifiedKey: Sendable {
         return PEM.text("PRIVATE KEY", der) + certificatePEM
     }
 
-    /// As a CA: a revocation list in PEM that names these certificates and what earlier lists have named.
+    /// Returns a revocation list in PEM, signed by this CA, that revokes `certificates` and all entries of the
+    /// `earlier` lists.
     package func revocationList(
         of certificates: [Certificate], after earlier: [RevocationList] = [], at now: CalendarTime
     ) throws(SecurityError) -> String {
@@ -67,7 +68,7 @@ package struct CertifiedKey: Sendable {
     private static func sign(_ body: [UInt8], with key: Owned, _ library: OpenSSL) throws(SecurityError) -> [UInt8] {
         let signer = library.EVP_MD_CTX_new()
         defer { library.EVP_MD_CTX_free(signer) }
-        // One on this curve has at most 72 bytes.
+        // An ECDSA signature on P-256 has at most 72 bytes.
         var signature = [UInt8](repeating: 0, count: 128)
         var count = signature.count
         guard signer != nil, key.use({ library.EVP_DigestSignInit(signer, nil, library.EVP_sha256(), nil, $0) }) > 0,

@@ -1,27 +1,30 @@
 import CConclaveSecurity
 import ConclaveIdentity
 
-/// What is in a ``StoreFile``, with the meaning that Java gives it. The content tells the format, not the name.
+/// The keys and certificates in a ``StoreFile``, interpreted as Java does. The format is detected from the content, not
+/// from the file name.
 struct KeyStore {
-    /// A private key, with the certificates among which its own is.
+    /// A private key and a list of certificates that should include the key's certificate.
     struct Entry {
         let key: Result<Owned, SecurityError>
         let certificates: [[UInt8]]
-        /// Whether those are its chain. If not, they are all that the file has.
+        /// Whether `certificates` is the key's chain. Otherwise it holds all certificates in the file.
         var areChain = true
     }
 
     private(set) var entries: [Entry] = []
-    /// What the file trusts as a trust store. Never the chain of a key.
+    /// The certificates that are trusted when the file is used as a trust store. In JKS and PKCS12, a CA is not trusted
+    /// merely for being in a key's chain.
     private(set) var trusted: [[UInt8]] = []
     private(set) var lists: [[UInt8]] = []
-    /// What its owner may not expect of it as a trust store.
+    /// A warning for the operator if the file may behave unexpectedly as a trust store.
     private(set) var remark: String?
     private let file: StoreFile
     private let hasPassword: Bool
     private let library: OpenSSL
 
-    /// Blocks. A key that cannot be opened is an error only for who needs it.
+    /// Reads the file. Blocks. If a key cannot be decrypted, the error is stored in its entry and thrown only when the
+    /// key is needed.
     init(_ file: StoreFile, _ library: OpenSSL) throws(SecurityError) {
         let (bytes, password) = (try StoreFile.read(file.path), try file.readPassword())
         (self.file, self.library, hasPassword) = (file, library, password != nil)
@@ -40,14 +43,15 @@ struct KeyStore {
         }
     }
 
-    /// An error about the content, with the name of the file.
+    /// Adds the file's path to an error about its content.
     func naming(_ error: SecurityError) -> SecurityError {
         guard error == JavaKeyStore.wrongPassword else { return SecurityError("\(file.path): \(error)") }
         return SecurityError(hasPassword ? "the password does not open \(file.path)" : "\(file.path) needs a password")
     }
 
-    /// At Apache's server only trusted entries count. The certificate of a key counts here too where it is the only way in which
-    /// servers that share the file can trust each other: if there is no such entry, or it has signed itself.
+    /// Sets the trusted certificates. Apache's server trusts only entries marked as trusted. Here a key's certificate
+    /// is also trusted if no entry is marked or if the certificate is self-signed, because servers that share the file
+    /// could not trust each other otherwise.
     private mutating func trust(_ marked: [[UInt8]], besideKeysOf owns: [[UInt8]]) {
         let isSelfSigned = { (der: [UInt8]) in (try? Certificate(der: der)).map { $0.issuer.mayBe($0.asIssuer) } == true
         }
@@ -68,7 +72,7 @@ struct KeyStore {
             guard let (text, isEncrypted) = try pem.privateKey() else { return }
             let damaged = SecurityError("the key in it cannot be read")
             let key = try library.decrypt(or: isEncrypted ? JavaKeyStore.wrongPassword : damaged) {
-                // With null for a password the library would ask the terminal.
+                // Always pass a password, even an empty one. With null, OpenSSL would prompt on the terminal.
                 library.decode(Array(text.utf8), free: library.EVP_PKEY_free) {
                     library.PEM_read_bio_PrivateKey($0, nil, nil, password)
                 }
@@ -90,7 +94,8 @@ struct KeyStore {
         trust(store.bags.marked, besideKeysOf: owns)
         guard store.bags.marked.isEmpty else { return }
         if entries.isEmpty {
-            // Java finds nothing in such a file. It can have no other purpose, and earlier releases trust it.
+            // Java trusts nothing in a file without keys or marked certificates. Such a file can only be meant as a
+            // trust store, and earlier releases trust all of its certificates.
             trusted = all
             remark = "no certificate in \(file.path) is marked as trusted: all count here, and none in Java; \(advice)"
         } else if all.count > trusted.count {

@@ -2,18 +2,19 @@ import CConclaveSecurity
 import ConclaveIdentity
 import Synchronization
 
-/// Which CA has signed which revocation list. Names do not tell: lists are fetched without TLS, and CAs share names.
+/// Verifies which CA has signed which revocation list. The issuer's name is not enough, because lists are fetched
+/// without TLS and different CAs can share a name.
 ///
-/// The CA may be known only from a handshake, so each pair is checked when it is first asked for. On any thread.
+/// A CA may first appear in a handshake, so each pair of CA and list is verified on first use. The type is thread-safe.
 final class ListSignatures: Sendable {
     private let lists: [Owned]
     private let library: OpenSSL
-    /// By the certificates of CAs that a trust store has accepted, and the indices of lists.
+    /// Cached results, keyed by the DER certificate of an accepted CA and then by the index of the list.
     private let verdicts = Mutex<[[UInt8]: [Int: Bool]]>([:])
 
     private static let authorityLimit = 4_096
 
-    /// `nil` if the library cannot read one.
+    /// Returns `nil` if OpenSSL cannot parse one of the lists.
     init?(_ encoded: [[UInt8]], _ library: OpenSSL) {
         self.library = library
         lists = encoded.compactMap {
@@ -25,7 +26,7 @@ final class ListSignatures: Sendable {
     func isList(_ index: Int, signedBy authority: Certificate) -> Bool {
         if let verdict = verdicts.withLock({ $0[authority.der]?[index] }) { return verdict }
         defer { library.ERR_clear_error() }
-        // The library has read it before.
+        // Parsing should not fail, because OpenSSL has parsed this certificate before.
         let verdict =
             (try? library.certificate(authority.der))?.use { signer in
                 lists[index].use { library.X509_CRL_verify($0, library.X509_get0_pubkey(signer)) == 1 }

@@ -8,11 +8,11 @@ import ConclaveSystem
 struct OpenSSL: @unchecked Sendable {
     private let functions: UnsafePointer<conclave_tls_functions>
 
-    /// The library of this process, or why there is none.
+    /// The OpenSSL library loaded for this process, or the error from loading it.
     static let shared = load(HostFacts.environment("CONCLAVE_LIBSSL").map { [$0] } ?? files)
 
     #if canImport(Darwin)
-    // By their paths only: the system's own copies end a process that opens them.
+    // Use full paths only, because the copies of libssl that ship with macOS abort a process that loads them.
     private static let files = ["/opt/homebrew/opt/openssl@3", "/usr/local/opt/openssl@3", "/opt/local"].map {
         $0 + "/lib/libssl.3.dylib"
     }
@@ -22,9 +22,9 @@ struct OpenSSL: @unchecked Sendable {
     private static let packages = "libssl3 (Debian, Ubuntu) or openssl-libs (Fedora, RHEL)"
     #endif
 
-    /// Takes the first file that has every function.
+    /// Loads the first of these libraries that has all required functions.
     static func load(_ files: [String]) -> Result<OpenSSL, SecurityError> {
-        // A static program would load a second C library with it.
+        // In a statically linked program, loading OpenSSL would also load a second C library.
         guard !conclave_is_static() else {
             return .failure(
                 SecurityError("this program is linked statically and cannot load OpenSSL: TLS needs another build"))
@@ -46,19 +46,21 @@ struct OpenSSL: @unchecked Sendable {
         return .failure(SecurityError("TLS needs OpenSSL (\(reasons.joined(separator: "; "))): \(advice)"))
     }
 
-    /// Our threads may still use the library while the process exits.
+    /// Disables OpenSSL's exit handler, because other threads may still use the library while the process exits.
     private static let noCleanupAtExit: UInt64 = 0x80000
     private static let errorTexts: UInt64 = 0x200002
 
     @inline(__always)
     subscript<Function>(dynamicMember name: KeyPath<conclave_tls_functions, Function?>) -> Function {
-        // Loading has found every function but the one that `decrypt` asks for.
+        // Unwrapping is safe: loading has found every function except OSSL_PROVIDER_load, which `decrypt` checks
+        // itself.
         functions.pointee[keyPath: name]!
     }
 
-    /// Runs a step that needs a password. The ciphers of older files (RC2, DES) are loaded when one is missing.
+    /// Runs a step that needs a password. If a cipher is missing, loads OpenSSL's legacy ciphers (RC2, DES) and
+    /// retries.
     ///
-    /// - Parameter wrongPassword: what is thrown unless the library lacks the algorithm.
+    /// - Parameter wrongPassword: the error to throw if the step fails for any reason other than a missing algorithm.
     func decrypt<Value>(or wrongPassword: SecurityError, _ step: () -> Value?) throws(SecurityError) -> Value {
         self.ERR_clear_error()
         if let value = step() { return value }
@@ -77,7 +79,7 @@ struct OpenSSL: @unchecked Sendable {
         throw SecurityError("this OpenSSL lacks the algorithm that protects it (\(reasons))")
     }
 
-    /// Takes over a stack and its objects.
+    /// Takes ownership of the objects in an OpenSSL stack, and frees the stack.
     func take(stack: OpaquePointer, free: Owned.Free) -> [Owned] {
         defer { self.OPENSSL_sk_free(stack) }
         var objects: [Owned] = []
@@ -85,7 +87,7 @@ struct OpenSSL: @unchecked Sendable {
         return objects
     }
 
-    /// Empties this thread's queue of errors.
+    /// Drains this thread's OpenSSL error queue, and returns the reasons as one string.
     func takeReasons() -> String {
         var reasons: [String] = []
         while case let code = self.ERR_get_error(), code != 0 {
@@ -100,7 +102,7 @@ struct OpenSSL: @unchecked Sendable {
         guard result > 0 else { throw SecurityError("\(attempt()): \(takeReasons())") }
     }
 
-    /// Has the library read an object from bytes.
+    /// Parses an OpenSSL object by passing `read` a memory BIO that contains the bytes.
     func decode(_ bytes: [UInt8], free: Owned.Free, _ read: (OpaquePointer) -> OpaquePointer?) -> Owned? {
         bytes.withUnsafeBytes { memory in
             guard let source = self.BIO_new_mem_buf(memory.baseAddress, Int32(clamping: memory.count)) else {
@@ -111,7 +113,7 @@ struct OpenSSL: @unchecked Sendable {
         }
     }
 
-    /// The DER of an object; empty if it has none.
+    /// Returns the DER encoding of an object, or an empty array if the object is null or cannot be encoded.
     func encode(
         _ object: OpaquePointer?,
         _ write: @convention(c) (OpaquePointer?, UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?) -> Int32
@@ -142,7 +144,7 @@ struct OpenSSL: @unchecked Sendable {
         return key.use { key in certificate.use { self.X509_check_private_key($0, key) } } == 1
     }
 
-    /// Whether a certificate is for a name or an address. Names are never looked up.
+    /// Whether a certificate is valid for a host name or IP address. No DNS lookup is made.
     func isCertificate(_ certificate: Owned, for host: String) -> Bool {
         let result = certificate.use { certificate in
             switch CertificateDraft.Host(host) {
@@ -157,8 +159,9 @@ struct OpenSSL: @unchecked Sendable {
 }
 
 /// One reference to an object of the library, which counts its references atomically.
-// SAFETY: Both properties are constant. Objects that threads share (contexts, stores, keys, certificates, CRLs) are set up before
-// that, and the library locks what it changes in them later. A session passes between threads under a mutex.
+// SAFETY: Both properties are constant. Objects that threads share (contexts, stores, keys, certificates, CRLs) are set
+// up before they are shared, and OpenSSL locks whatever it changes in them later. A session passes between threads
+// under a mutex.
 final class Owned: @unchecked Sendable {
     typealias Free = @convention(c) (OpaquePointer?) -> Void
 
@@ -181,6 +184,6 @@ final class Owned: @unchecked Sendable {
 }
 
 extension String {
-    /// A text of the library; empty for null.
+    /// Copies a C string from OpenSSL. A null pointer gives an empty string.
     init(library text: UnsafePointer<CChar>?) { self = text.map { String(cString: $0) } ?? "" }
 }

@@ -1,16 +1,17 @@
 import ConclaveIdentity
 import ConclaveSystem
 
-/// The key with which one side proves who it is, and the certificates that it sends.
+/// The private key with which this side authenticates itself, and the certificates that it sends to the peer.
 struct OwnKey: Sendable {
     let key: Owned
     let certificate: Certificate
-    /// Its own certificate first.
+    /// The certificates to send, starting with the key's own certificate.
     let chain: [Owned]
-    /// What the others say.
+    /// The parsed certificates of the CAs in the chain, starting with the direct issuer.
     let issuers: [Certificate]
 
-    /// Reads the files. Of several keys the first counts that is valid now for these uses, or else the first. Blocks.
+    /// Reads the files. Blocks. If there are several keys, chooses the first whose certificate is currently valid and
+    /// allows `uses`, or else the first readable key.
     init(
         _ file: StoreFile, certificateFile: String? = nil, for uses: [Certificate.Use] = [], _ library: OpenSSL
     ) throws(SecurityError) {
@@ -26,7 +27,7 @@ struct OwnKey: Sendable {
             Result { () throws(SecurityError) in try OwnKey(entry, in: store, path: file.path, at: now, library) }
         }
         guard let first = results.first else { throw SecurityError("\(file.path) has no private key") }
-        // The first one's error is told if none opens.
+        // Skip unreadable keys. If no key is readable, the first key's error is thrown below.
         let keys = results.compactMap { try? $0.get() }
         let fitting = keys.first { $0.certificate.isValid(at: now) && uses.allSatisfy($0.certificate.allows) }
         if let key = fitting ?? keys.first { self = key } else { self = try first.get() }
@@ -44,7 +45,7 @@ struct OwnKey: Sendable {
             throw store.naming(error)
         }
         guard !objects.isEmpty else { throw SecurityError("\(path) has no certificate") }
-        // A key that was kept at a renewal has several.
+        // A key has several certificates if it was reused for a renewal. Prefer one that is currently valid.
         let fitting = entry.certificates.filter { objects[$0].map { library.isKey(key, of: $0) } == true }
         guard let own = fitting.first(where: { (try? Certificate(der: $0))?.isValid(at: now) == true }) ?? fitting.first
         else { throw SecurityError("the private key in \(path) does not belong to its certificate") }
@@ -52,7 +53,8 @@ struct OwnKey: Sendable {
             throw SecurityError("the certificate of \(path): \(error)")
         }
         let rest = entry.certificates.filter { !fitting.contains($0) }
-        // One that only the library can read is sent, and not watched.
+        // A certificate that OpenSSL can parse but `Certificate` cannot is still sent in the chain, but its expiry is
+        // not monitored.
         let others = rest.compactMap { try? Certificate(der: $0) }
         self.key = key
         issuers = Array(certificate.chain(among: others).dropFirst())

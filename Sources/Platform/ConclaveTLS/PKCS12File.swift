@@ -1,13 +1,15 @@
 import CConclaveSecurity
 import ConclaveIdentity
 
-/// A PKCS12 file, opened bag by bag: the library's own reader does not tell which certificates are trusted entries.
+/// A PKCS12 file, parsed entry by entry ("bags"), because OpenSSL's high-level parser does not report which
+/// certificates are marked as trusted.
 struct PKCS12File {
     private(set) var bags = PKCS12Bags()
-    /// A key that does not open may not be needed.
+    /// The private keys. An unreadable key is stored as an error instead of failing the whole file, because it may
+    /// never be needed.
     private(set) var keys: [Result<Owned, SecurityError>] = []
     private let library: OpenSSL
-    /// An empty password has two encodings: as an empty text, and as none.
+    /// The passwords to try. PKCS12 has two encodings of an empty password: the empty string and null.
     private var passwords: [String?]
     private var wrongKeyPassword = JavaKeyStore.wrongPassword
 

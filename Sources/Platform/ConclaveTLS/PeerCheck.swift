@@ -1,11 +1,12 @@
 import CConclaveSecurity
 import ConclaveIdentity
 
-/// Has a ``TrustStore`` judge the peer in the middle of one handshake, so that the peer gets an alert, and keeps the verdict.
+/// Verifies the peer against a ``TrustStore`` and keeps the result. It runs during the handshake, so that a rejected
+/// peer receives a TLS alert.
 final class PeerCheck {
-    /// `nil` until the peer has shown a certificate that can be read.
+    /// The result of the verification, or `nil` until the peer has presented a certificate that can be parsed.
     private(set) var verdict: (leaf: Certificate, result: Result<CertificatePath, CertificateRefusal>)?
-    /// `nil` lets everybody in: a context that tries itself out.
+    /// `nil` accepts every peer. That is used only when a context tests a handshake with itself.
     private let trust: TrustStore?
     private let use: Certificate.Use
 
@@ -16,13 +17,13 @@ final class PeerCheck {
 
     func judge(resumed leaf: Certificate) { if let trust { verdict = (leaf, trust.verify(resumed: leaf, as: use)) } }
 
-    /// Takes the place of the library's verification.
+    /// Verifies the peer's certificate chain in place of OpenSSL's built-in verification.
     ///
-    /// - Returns: whether the handshake goes on.
+    /// - Returns: whether the handshake may continue.
     func judge(_ check: OpaquePointer?, _ library: OpenSSL) -> Bool {
         guard let trust else { return true }
         let object = library.X509_STORE_CTX_get0_cert(check)
-        // The library's own reason tells of one that cannot be read.
+        // A certificate that cannot be parsed leaves no verdict. It is rejected, and OpenSSL's own error is reported.
         verdict = (try? Certificate(der: library.encode(object, library.i2d_X509))).map { leaf in
             let (others, parameters) = (
                 library.X509_STORE_CTX_get0_untrusted(check), library.X509_STORE_CTX_get0_param(check)
@@ -34,7 +35,7 @@ final class PeerCheck {
         return false
     }
 
-    /// The library's `X509_V_ERR_…`, by which it chooses the alert.
+    /// The `X509_V_ERR_…` code for the rejection, from which OpenSSL chooses the alert to send.
     private var code: Int32 {
         let rejected: Int32 = 28
         guard case .failure(let refusal) = verdict?.result else { return rejected }

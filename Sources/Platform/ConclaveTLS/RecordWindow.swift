@@ -1,17 +1,19 @@
 import CConclaveSecurity
 import ConclaveIdentity
 
-/// Where the library reads and writes records: a BIO of our own, which saves a copy each way.
+/// The buffers from which OpenSSL reads, and to which it writes, TLS records. A custom BIO exposes them, which saves
+/// one copy in each direction.
 final class RecordWindow {
-    /// What has come from the peer. Valid only during a call of the engine.
+    /// The unread bytes from the peer. The pointer is valid only during a call of `TLSEngine`.
     var incoming = UnsafeRawBufferPointer(start: nil, count: 0)
     var outgoing: [UInt8] = []
-    /// The library finds it through the BIO.
+    /// The certificate check of this connection. It is stored here so that OpenSSL's callback can reach it through the
+    /// BIO.
     let check: PeerCheck
 
     init(_ check: PeerCheck) { self.check = check }
 
-    /// Makes a BIO that must not outlive this window.
+    /// Creates a BIO that must not outlive this object.
     func makeBIO() -> OpaquePointer? {
         guard let method = Self.method, let bio = library.BIO_new(method) else { return nil }
         library.BIO_set_data(bio, Unmanaged.passUnretained(self).toOpaque())
@@ -19,7 +21,7 @@ final class RecordWindow {
         return bio
     }
 
-    /// What the library calls to verify a peer's certificates.
+    /// The callback with which OpenSSL verifies a peer's certificates.
     static let verify: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = { check, _ in
         let connection = library.X509_STORE_CTX_get_ex_data(check, library.SSL_get_ex_data_X509_STORE_CTX_idx())
         guard let connection, let window = window(of: library.SSL_get_rbio(connection)) else { return 0 }
@@ -58,7 +60,7 @@ final class RecordWindow {
     }()
 }
 
-// SAFETY: Windows are made only for a context, which exists only if this same result is a success.
+// SAFETY: This file's code runs only for an existing `TLSContext`, and creating one requires that OpenSSL has loaded.
 private let library = try! OpenSSL.shared.get()
 
 private func window(of bio: OpaquePointer?) -> RecordWindow? {

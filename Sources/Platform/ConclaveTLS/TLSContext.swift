@@ -2,21 +2,22 @@ import CConclaveSecurity
 import ConclaveIdentity
 import Synchronization
 
-/// Keys and rules as they were when their files were read. Shared by connections, on any thread.
+/// An OpenSSL context with the key, trust store and settings as they were when it was created. Connections on any
+/// thread share it.
 package final class TLSContext: Sendable {
     package let settings: TLSSettings
     package let trust: TrustStore
     let own: OwnKey?
     let library: OpenSSL
     let object: Owned
-    /// Names of cipher suites that the library does not have.
+    /// The configured cipher suites that this OpenSSL does not support.
     let unknownSuites: [String]
-    /// The last session with each server, for a cheaper handshake.
+    /// The last TLS session with each server, kept for session resumption.
     private let sessions = Mutex<[String: Owned]>([:])
 
     private static let sessionLimit = 256
 
-    /// Reads the files. Blocks.
+    /// Reads the key store and trust store that the settings name. Blocks.
     package convenience init(_ settings: TLSSettings) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
         let trust = try TrustStore(settings, library)
@@ -38,7 +39,7 @@ package final class TLSContext: Sendable {
         }
     }
 
-    /// Our own; `nil` for a client without one.
+    /// The certificate that this side presents, or `nil` for a client that has none.
     package var certificate: Certificate? { own?.certificate }
 
     static func ownKey(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) -> OwnKey? {
@@ -46,7 +47,8 @@ package final class TLSContext: Sendable {
         return try OwnKey(file, certificateFile: settings.certificateFile, for: settings.uses, library)
     }
 
-    /// Each is tried once, so that one which the server refuses does no more harm.
+    /// Removes and returns the cached session. Each session is tried only once, so a session that the server rejects
+    /// cannot fail later connections.
     func takeSession(with server: String) -> Owned? { sessions.withLock { $0.removeValue(forKey: server) } }
 
     func keep(_ session: Owned, with server: String) {
@@ -57,7 +59,7 @@ package final class TLSContext: Sendable {
     }
 }
 
-/// Tells the library the settings. The numbers are macros of its headers.
+/// Applies the settings to an OpenSSL context. The numeric constants are the values of macros in OpenSSL's headers.
 private struct ContextSetup {
     private enum Control: Int32 {
         case mode = 33
@@ -81,25 +83,25 @@ private struct ContextSetup {
         _ = control(.mode, noAutomaticChain | releaseIdleBuffers)
         let (noCompression, serversOrder, noRenegotiation): (UInt64, UInt64, UInt64) = (1 << 17, 1 << 22, 1 << 30)
         _ = library.SSL_CTX_set_options(context, noCompression | serversOrder | noRenegotiation)
-        // Suites with DHE need parameters.
+        // Let OpenSSL choose the Diffie-Hellman parameters that DHE cipher suites need.
         _ = control(.automaticGroups, 1)
-        // Sessions are resumed by tickets, which cost a server no memory.
+        // Disable the session cache. Sessions are resumed with tickets, which cost the server no memory.
         _ = control(.sessionCache, 0)
         try library.check(library.SSL_CTX_set_num_tickets(context, 1), "cannot set tickets up")
         try library.check(library.SSL_CTX_set_session_id_context(context, "conclave", 8), "cannot set sessions up")
     }
 
-    /// - Returns: the suites that were left out.
+    /// Sets the cipher suites and TLS versions, and returns the configured suites that OpenSSL does not support.
     func setCiphers() throws(SecurityError) -> [String] {
         var older = ["ECDHE+AESGCM", "ECDHE+CHACHA20"]
         var newer = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"]
         let key = settings.keyPrefix + "ciphersuites"
         if !settings.cipherSuites.isEmpty { (older, newer) = ([], []) }
         var unknown: [String] = []
-        // Java's lists end with a value that signals something, and is no suite.
+        // Skip signalling values (`_SCSV`), which appear in Java's lists but are not real cipher suites.
         for suite in settings.cipherSuites where !suite.hasSuffix("_SCSV") {
             let name = String(library: library.OPENSSL_cipher_name(suite))
-            // The library also has names for suites that it was built without.
+            // OpenSSL also knows the names of suites that it was built without, so try to set each TLS 1.2 suite.
             if name == "(NONE)" || suite.contains("_WITH_") && library.SSL_CTX_set_cipher_list(context, name) != 1 {
                 library.ERR_clear_error()
                 unknown.append(suite)
@@ -112,7 +114,7 @@ private struct ContextSetup {
         if older.isEmpty, newer.isEmpty, let suite = unknown.first {
             throw SecurityError("\(key): OpenSSL does not know \(suite)")
         }
-        // A version for which no suite is named is not spoken.
+        // Disable a TLS version for which no cipher suite is configured.
         let lowest = older.isEmpty ? .tls13 : settings.versions.lowerBound
         let highest = newer.isEmpty ? .tls12 : settings.versions.upperBound
         guard lowest <= highest else { throw SecurityError("\(key) names no suite for the versions that are allowed") }
@@ -128,11 +130,13 @@ private struct ContextSetup {
     func setTrust(_ trust: TrustStore) throws(SecurityError) {
         library.SSL_CTX_set_cert_verify_callback(context, RecordWindow.verify, nil)
         guard settings.clientAuthentication == .want || settings.clientAuthentication == .need else { return }
-        // Anybody can get a certificate from one of the system's authorities.
+        // Client authentication needs an explicit trust store, because anyone can get a certificate from the system's
+        // public CAs.
         guard let file = settings.trustStore else {
             throw SecurityError("\(settings.keyPrefix)trustStore.location is missing")
         }
-        // The names help a client to choose among its keys, but a long list does not fit into a handshake.
+        // Sending the CAs' names helps a client to choose among its keys, but a long list does not fit into a
+        // handshake.
         for certificate in trust.objects where trust.objects.count <= 64 {
             try library.check(certificate.use { library.SSL_CTX_add_client_CA(context, $0) }, file.path)
         }

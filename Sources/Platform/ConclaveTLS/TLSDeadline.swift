@@ -1,17 +1,17 @@
 import ConclaveIdentity
 
-/// When something that TLS depends on ends.
+/// The expiry date of a certificate, CA or revocation list that TLS depends on.
 package struct TLSDeadline: Equatable, Sendable {
     package enum Kind: String, CaseIterable, Sendable { case certificate, authority, crl }
 
     package let kind: Kind
-    /// As the subject of a sentence.
+    /// Describes what expires, worded as the subject of a warning.
     package let what: String
     package let end: CalendarTime
-    /// From when it is worth a warning.
+    /// The time from which the approaching expiry should cause a warning.
     package let warningStart: CalendarTime
 
-    /// The first end of each kind.
+    /// Returns the earliest expiry of each kind.
     package static func all(in context: TLSContext) -> [TLSDeadline] {
         let (settings, trustFile) = (context.settings, context.settings.trustStore?.path ?? "")
         var deadlines: [TLSDeadline] = []
@@ -20,7 +20,7 @@ package struct TLSDeadline: Equatable, Sendable {
             deadlines.append(
                 .init(kind: .certificate, what: what, end: own.end, warningStart: own.end.adding(days: -14)))
         }
-        // A CA that is there with a later end too has been renewed.
+        // If the trust store has several certificates of one CA, that CA has been renewed, so use the latest expiry.
         let trusted = Dictionary(grouping: context.trust.certificates, by: \.asIssuer).values.compactMap {
             $0.max { $0.end < $1.end }
         }
@@ -37,7 +37,8 @@ package struct TLSDeadline: Equatable, Sendable {
 }
 
 extension TLSDeadline {
-    /// What is renewed every few days is not late before the last quarter of its life.
+    /// Warns `days` before the expiry, but never before the last quarter of the validity period. Otherwise items that
+    /// are renewed every few days would always cause a warning.
     private init(_ kind: Kind, _ what: String, _ start: CalendarTime, _ end: CalendarTime, days: Int) {
         let lastQuarter = end.adding(seconds: (start.seconds - end.seconds) / 4)
         self.init(kind: kind, what: what, end: end, warningStart: max(end.adding(days: -days), lastQuarter))

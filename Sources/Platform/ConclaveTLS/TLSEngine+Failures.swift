@@ -2,9 +2,9 @@ import CConclaveSecurity
 import ConclaveCore
 import ConclaveIdentity
 
-/// The library's reasons as sentences for who can mend them.
+/// Translates OpenSSL's errors into messages that an operator can act on.
 extension TLSEngine {
-    /// The other side, in a sentence.
+    /// The name of the peer in error messages.
     package var peerName: String {
         guard case .dialling(let host, let port) = role else { return "the client" }
         return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
@@ -18,13 +18,13 @@ extension TLSEngine {
         return error(refusal, of: leaf)
     }
 
-    /// Says of the peer's certificate why it is refused.
+    /// Returns an error that explains why the peer's certificate was rejected.
     package func error(_ refusal: CertificateRefusal, of leaf: Certificate) -> SecurityError {
         var text = "the certificate of \(peerName) (\(leaf.owner.prefix(300))) \(refusal.predicate(of: leaf))"
         if refusal.reason == .wrongHost, case .dialling(let host, _) = role {
             text = "the certificate of \(peerName) is not for \"\(host)\": it names \(leaf.names)"
         }
-        // A stranger chooses what stands in a certificate.
+        // An untrusted peer controls the text in its certificate, so truncate it and escape control characters.
         return SecurityError(String(text.prefix(1_000)).visible())
     }
 
@@ -55,8 +55,8 @@ extension TLSEngine {
         return "TLS with \(peerName) failed: \(reasons)"
     }
 
-    /// What a port for TLS says of other bytes.
+    /// The error that a TLS port reports when a client sends something other than TLS.
     package static let plainClient = SecurityError("not TLS: is this a client without TLS?")
-    /// What it sends there: the fatal alert `protocol_version`.
+    /// The record that a TLS port sends to a client without TLS: the fatal alert `protocol_version`.
     package static let alertToPlainClient: [UInt8] = [0x15, 3, 3, 0, 2, 2, 70]
 }

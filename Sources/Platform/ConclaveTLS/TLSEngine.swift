@@ -2,9 +2,10 @@ import CConclaveSecurity
 import ConclaveIdentity
 import ConclaveSystem
 
-/// One side of one TLS connection, without a socket. For one thread at a time.
+/// One side of one TLS connection, working on buffers instead of a socket. Only one thread may use it at a time.
 ///
-/// Every call appends to `records` what is to be sent, also when it throws: that is the alert which tells the peer why.
+/// Every call appends the bytes to send to `records`. A call that throws may still append an alert, which tells the
+/// peer the reason.
 package final class TLSEngine {
     package enum Role: Equatable, Sendable {
         case accepting
@@ -17,16 +18,16 @@ package final class TLSEngine {
     package let role: Role
     /// The verified certificate of the peer, after the handshake; `nil` for a client that has shown none.
     package var peer: Certificate? { peerPath?.certificates[0] }
-    /// The same with its issuers.
+    /// The peer's verified certificate together with its chain of issuers.
     package private(set) var peerPath: CertificatePath?
-    /// Whether the peer has said that it sends nothing more.
+    /// Whether the peer has sent `close_notify`, which ends its stream.
     package private(set) var hasEnded = false
     let context: TLSContext
     let library: OpenSSL
     let connection: OpaquePointer
     let window: RecordWindow
     private var isOpen = false
-    /// What came behind the end of the handshake.
+    /// Bytes that arrived after the last handshake message and have not been decrypted yet.
     private var unread: [UInt8] = []
 
     private static let recordBytes = 16 << 10
@@ -36,7 +37,7 @@ package final class TLSEngine {
         try self.init(context, role, trust: context.trust)
     }
 
-    /// - Parameter trust: `nil` only where a context talks to itself.
+    /// - Parameter trust: `nil` skips verification, and is used only when a context tests a handshake with itself.
     init(_ context: TLSContext, _ role: Role, trust: TrustStore?) throws(SecurityError) {
         window = RecordWindow(PeerCheck(trust, as: role == .accepting ? .client : .server))
         let library = context.library
@@ -64,9 +65,10 @@ package final class TLSEngine {
 
     deinit { library.SSL_free(connection) }
 
-    /// Goes on with the handshake; who dials begins with no bytes.
+    /// Continues the handshake with received bytes. A client passes no bytes in its first call.
     ///
-    /// - Returns: whether it is over. Data may have come behind it: ``open(_:records:)`` has that.
+    /// - Returns: whether the handshake is complete. Application data that arrived with it is returned by the next call
+    ///   of ``open(_:records:)``.
     package func shake(_ bytes: Span<UInt8>, records: inout [UInt8]) throws(SecurityError) -> Bool {
         let result = run(bytes, &records) {
             let result = library.SSL_do_handshake(connection)
@@ -85,7 +87,7 @@ package final class TLSEngine {
         return true
     }
 
-    /// Decrypts what has come. The library keeps a record that is not complete.
+    /// Decrypts received bytes. OpenSSL buffers an incomplete record until the rest arrives.
     package func open(_ bytes: Span<UInt8>, records: inout [UInt8]) throws(SecurityError) -> [UInt8] {
         guard isOpen else { throw Self.notOpen }
         guard unread.isEmpty else {
@@ -94,7 +96,7 @@ package final class TLSEngine {
             return try open(all.span, records: &records)
         }
         var result: Int32 = 0
-        // More than these bytes and the record that they complete can hold.
+        // This size exceeds the plaintext of these bytes plus one buffered record, so the loop never runs out of room.
         let room = bytes.count + Self.recordBytes + 1
         let plaintext = run(bytes, &records) {
             [UInt8](unsafeUninitializedCapacity: room) { buffer, count in
@@ -132,7 +134,7 @@ package final class TLSEngine {
         }
     }
 
-    /// Tells the peer that nothing follows, and keeps the session for the next connection.
+    /// Appends `close_notify`. A client also saves the TLS session, to resume it on its next connection.
     package func end(records: inout [UInt8]) {
         guard isOpen else { return }
         isOpen = false
@@ -142,7 +144,7 @@ package final class TLSEngine {
         context.keep(session, with: peerName)
     }
 
-    /// Version and cipher suite: `TLSv1.3 TLS_AES_128_GCM_SHA256`.
+    /// The negotiated version and cipher suite, such as `TLSv1.3 TLS_AES_128_GCM_SHA256`.
     package var agreement: String {
         String(library: library.SSL_get_version(connection)) + " "
             + String(library: library.SSL_CIPHER_get_name(library.SSL_get_current_cipher(connection)))
@@ -150,14 +152,15 @@ package final class TLSEngine {
 
     package var isResumed: Bool { library.SSL_session_reused(connection) == 1 }
 
-    /// Whether the peer's certificate is for a name or an address. Names are never looked up.
+    /// Whether the peer's certificate is valid for a host name or IP address. No DNS lookup is made.
     package func isPeer(at host: String) -> Bool {
         Owned(library.SSL_get1_peer_certificate(connection), library.X509_free).map {
             library.isCertificate($0, for: host)
         } ?? false
     }
 
-    /// How many records one key seals. AES-GCM is good for 2^24.5 (RFC 8446, 5.5), and the library does not count.
+    /// How many records are encrypted before the key is updated. AES-GCM is safe for 2^24.5 records (RFC 8446, 5.5),
+    /// and OpenSSL does not enforce that limit.
     package var recordsPerKey = 1 << 23
     private var sealedRecords = 0
 
@@ -165,7 +168,7 @@ package final class TLSEngine {
         sealedRecords += records
         guard sealedRecords >= recordsPerKey else { return }
         sealedRecords = 0
-        // TLS 1.2 has no way to.
+        // The result is ignored, because the call fails with TLS 1.2, which has no key update.
         _ = library.SSL_key_update(connection, 0)
     }
 
@@ -178,7 +181,7 @@ package final class TLSEngine {
             guard context.settings.verifiesHost else { return }
             try library.check(library.X509_VERIFY_PARAM_set1_ip(parameters, bytes, bytes.count), attempt)
         case .name(let name):
-            // This also refuses an empty name, which would switch the check off.
+            // Setting the server name (SNI) also rejects an empty name, which would disable the host check below.
             let serverName: Int32 = 55
             try library.check(library.SSL_ctrl(connection, serverName, 0, name), attempt)
             guard context.settings.verifiesHost else { return }
@@ -187,7 +190,7 @@ package final class TLSEngine {
         }
     }
 
-    /// Lends both buffers to the library.
+    /// Runs an OpenSSL call that reads from `bytes` and appends its output to `records`.
     private func run<Value>(_ bytes: Span<UInt8>, _ records: inout [UInt8], _ call: () -> Value) -> Value {
         library.ERR_clear_error()
         swap(&window.outgoing, &records)
@@ -201,7 +204,7 @@ package final class TLSEngine {
 }
 
 extension CertificateDraft.Host {
-    /// An address if the text is one; otherwise a name, without the dot that may end it.
+    /// Parses the text as an IP address if possible, and otherwise as a host name without its trailing dot.
     package init(_ text: String) {
         self =
             SocketAddress(host: text, port: 0).map { .address($0.bytes) }

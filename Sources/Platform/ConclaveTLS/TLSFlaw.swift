@@ -1,21 +1,22 @@
 import ConclaveIdentity
 
-/// Something in keys, lists or settings that can be loaded and keeps the right ones out.
+/// A problem in keys, revocation lists or settings that does not prevent loading them, but makes legitimate connections
+/// fail.
 package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Equatable, Sendable {
         case notYetValid, expired
         case wrongUse(Certificate.Use)
         case wrongHost, untrusted, noHandshake, noChain
-        /// The CA with this comparable name has no revocation list that counts as current.
+        /// The CA with this normalised name has no usable, current revocation list.
         case noList(issuer: String)
-        /// Worth a warning, and no reason to keep older files.
+        /// A problem that deserves a warning but does not prevent a reload.
         case remark
     }
 
     package let kind: Kind
     package let description: String
 
-    /// Whether it keeps somebody out who gets in with an older context, which has these flaws.
+    /// Whether this flaw would reject a peer that the `old` context accepts. `flaws` are the old context's flaws.
     func isWorse(than old: TLSContext, _ flaws: [TLSFlaw], at now: CalendarTime) -> Bool {
         if case .noList(let issuer) = kind, old.trust.revocations?.hasList(named: issuer, at: now) != true {
             return false
@@ -23,7 +24,8 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
         return kind != .remark && !flaws.contains { $0.kind == kind }
     }
 
-    /// What shows only beside the certificate that is replaced: a server does not know what its clients trust and dial.
+    /// Finds what a new certificate lacks compared with the one it replaces: its intermediate CA or some host names.
+    /// Only the comparison reveals this, because a server does not know which CAs and host names its clients use.
     static func losses(from old: TLSContext, to new: TLSContext) -> [TLSFlaw] {
         guard let before = old.own, let own = new.own else { return [] }
         let (certificate, what) = (own.certificate, "the certificate in \(new.settings.ownFile)")
@@ -41,7 +43,7 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
         return flaws
     }
 
-    /// All that a context has at a time.
+    /// Returns all flaws that a context has at the given time.
     package static func all(in context: TLSContext, at now: CalendarTime) -> [TLSFlaw] {
         var survey = Survey(context: context, settings: context.settings, now: now)
         if let own = context.own {
@@ -76,7 +78,8 @@ private struct Survey {
         }
     }
 
-    /// Finds keys that fit none of the suites, and kinds of keys that TLS does not use any more.
+    /// Starts a handshake of the context with itself, to detect a key that fits no cipher suite or is of an obsolete
+    /// type.
     mutating func tryHandshake() {
         do throws(SecurityError) {
             let client = try TLSEngine(context, .dialling(host: "localhost", port: 0), trust: nil)
@@ -97,7 +100,8 @@ private struct Survey {
         guard let use = settings.uses.first(where: key.certificate.allows),
             case .failure(let refusal) = context.trust.verify(key.certificate, key.chain, as: use)
         else { return }
-        // A list that revokes this server has to count all the same.
+        // Revocation of this server's own certificate is only a remark, so that the new revocation list is still
+        // loaded.
         let kind = refusal.reason == .revoked ? TLSFlaw.Kind.remark : .untrusted
         if case .listExpired = refusal.reason { return }
         if case .listNotYetValid = refusal.reason { return }

@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveSystem
 
-/// What one side of TLS connections shows, trusts and demands.
+/// The TLS configuration of a client or server: its key, the CAs that it trusts, and what it requires of peers.
 package struct TLSSettings: Hashable, Sendable {
-    /// With its number on the wire.
+    /// A TLS version. The raw value is its number on the wire.
     package enum Version: Int, Comparable, Sendable {
         case tls12 = 0x0303
         case tls13 = 0x0304
@@ -12,29 +12,31 @@ package struct TLSSettings: Hashable, Sendable {
         package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     }
 
-    /// Whether who accepts a connection asks for a certificate.
+    /// Whether a server ignores, requests or requires client certificates.
     package enum ClientAuthentication: String, Sendable { case none, want, need }
 
-    /// The private key, and its certificates unless ``certificateFile`` has them; `nil` for a client without.
+    /// The file with the private key and, unless ``certificateFile`` is set, its certificates. It is `nil` for a client
+    /// without a certificate.
     package var keyStore: StoreFile?
     package var certificateFile: String?
-    /// The authorities; `nil` for the system's, which only who dials may trust.
+    /// The file with the trusted CAs. `nil` means the system's CAs, which may be used only to verify servers.
     package var trustStore: StoreFile?
     package var versions = Version.tls12...Version.tls13
-    /// By their standard names; empty for those with forward secrecy and authenticated encryption.
+    /// The allowed cipher suites by their IANA names. If empty, suites with forward secrecy and authenticated
+    /// encryption are used.
     package var cipherSuites: [String] = []
-    /// `nil` for a side that only dials.
+    /// The policy for client certificates, or `nil` if this side never accepts connections.
     package var clientAuthentication: ClientAuthentication?
-    /// Whether who dials demands a certificate for the host that it has dialled.
+    /// Whether a client requires the server's certificate to match the host that it connected to.
     package var verifiesHost = true
     /// Whether certificates are checked against the revocation lists in the trust store.
     package var checksRevocation = false
-    /// What the names of the keys begin with, for messages.
+    /// The prefix of the configuration keys for these settings, used in error messages.
     package var keyPrefix = "ssl."
-    /// The sides of a connection on which the own certificate is shown.
+    /// The roles, client or server, in which this side presents its certificate.
     package var uses: [Certificate.Use] = []
-    /// Between servers, where the others judge the own certificate as this side judges theirs: the hosts of which it has to
-    /// name one, or none if they do not look.
+    /// Set only for connections between servers, which verify each other by the same rules. This server's certificate
+    /// must name one of these hosts. The list is empty if the other servers do not verify host names.
     package var peersExpect: [String]?
 
     package init() {}
@@ -42,7 +44,7 @@ package struct TLSSettings: Hashable, Sendable {
     var keyFiles: [String] { [keyStore?.path, keyStore?.passwordPath, certificateFile].compactMap { $0 } }
     var trustFiles: [String] { [trustStore?.path, trustStore?.passwordPath].compactMap { $0 } }
 
-    /// The file with the own certificate, for messages.
+    /// The path of the file that holds this side's certificate, used in error messages.
     package var ownFile: String { certificateFile ?? keyStore?.path ?? "" }
 }
 
@@ -50,7 +52,7 @@ package struct TLSSettings: Hashable, Sendable {
 package struct StoreFile: Hashable, Sendable {
     package let path: String
     private let password: String?
-    /// A file with nothing but the password; it counts before the other one.
+    /// A file that contains only the password. It takes precedence over `password`.
     package let passwordPath: String?
 
     package init(_ path: String, password: String? = nil, passwordPath: String? = nil) {

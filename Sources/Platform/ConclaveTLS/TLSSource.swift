@@ -2,17 +2,18 @@ import ConclaveIdentity
 import ConclaveSystem
 import Synchronization
 
-/// The context for new connections, made again when its files change. Connections keep the one that they began with.
+/// Provides the TLS context for new connections, and reloads it when its files change. Existing connections keep their
+/// context.
 ///
-/// Key and trust store are replaced each on its own, and only by what has no new ``TLSFlaw``: a bad certificate must not hold a
-/// new revocation list back.
+/// A changed file is used only if it adds no ``TLSFlaw``. The key and the trust store are reloaded independently, so
+/// that a bad certificate cannot delay a new revocation list.
 package final class TLSSource: Sendable {
     package struct Change: Equatable, Sendable {
         /// Whether there is a new context.
         package var isReloaded = false
-        /// Why something that has changed is not in use.
+        /// Why a changed file was not loaded.
         package var problem: SecurityError?
-        /// What is odd about that which is.
+        /// Warnings about the newly loaded context.
         package var remarks: [String] = []
 
         package static let none = Change()
@@ -23,26 +24,26 @@ package final class TLSSource: Sendable {
 
     private struct State {
         var context: TLSContext
-        /// Of the files that it was made of, and of those that were last looked at.
+        /// `used` describes the files from which the context was built, and `seen` the files at the last check.
         var used: Stamps
         var seen: Stamps
-        /// When a certificate or a revocation list that has come too early begins.
+        /// When to reload even without a change, because a certificate or revocation list becomes valid then.
         var retry: CalendarTime?
     }
 
     private let state: Mutex<State>
     private let isLooking = Atomic(false)
 
-    /// Reads the files. Blocks.
+    /// Reads the key store and trust store that the settings name. Blocks.
     package init(_ settings: TLSSettings) throws(SecurityError) {
-        // Before the files are read: a change in between is then seen the next time.
+        // Take the stamps before reading the files, so that the next refresh notices a change made in between.
         let stamps = Self.stamps(settings)
         state = Mutex(State(context: try TLSContext(settings), used: stamps, seen: stamps))
     }
 
     package var context: TLSContext { state.withLock { $0.context } }
 
-    /// Looks whether the files have changed, and reads them if so. Blocks.
+    /// Reloads the files if they have changed. Blocks.
     package func refresh(at now: CalendarTime = CalendarTime(SystemClock.wallTime())) -> Change {
         var next = state.withLock { $0 }
         let (old, stamps) = (next.context, Self.stamps(next.context.settings))
@@ -86,8 +87,9 @@ package final class TLSSource: Sendable {
         return change
     }
 
-    /// Reads the trust store. Where it has no usable list of a CA that had one, the old list stays: the rest of the file may
-    /// revoke something.
+    /// Reads the new trust store. If it lacks a usable revocation list for a CA that had one, that CA's old list is
+    /// kept and a warning is added to `kept`. The file is not rejected, because its other lists may contain new
+    /// revocations.
     private static func trust(
         after old: TLSContext, at now: CalendarTime, kept: inout [String]
     ) throws(SecurityError) -> TrustStore {
@@ -105,7 +107,8 @@ package final class TLSSource: Sendable {
         (settings.keyFiles.map(PrivateFile.stamp), settings.trustFiles.map(PrivateFile.stamp))
     }
 
-    /// Does so on another thread, since a disk may stall. Nothing happens while an earlier call is under way.
+    /// Runs ``refresh(at:)`` on another thread, because a disk may stall. Does nothing while an earlier call is still
+    /// running.
     package func refreshAside(_ completion: @escaping @Sendable (Change) -> Void = { _ in }) {
         guard !isLooking.exchange(true, ordering: .acquiring) else { return }
         do {

@@ -3,33 +3,35 @@ import ConclaveIdentity
 import ConclaveSystem
 import Synchronization
 
-/// Judges certificates: those of new and of resumed sessions, those that another port has seen, and our own.
+/// Verifies certificates: the peer's in new and resumed sessions, those accepted on another port, and this side's own.
 ///
-/// The library checks signatures, dates, uses and hosts; ``Revocations`` checks the lists. On any thread.
+/// OpenSSL checks signatures, dates, key usage and host names, and ``Revocations`` checks the revocation lists. The
+/// type is thread-safe.
 package final class TrustStore: Sendable {
-    /// Empty for the system's store.
+    /// The trusted certificates. The list is empty if the system's trust store is used.
     package let certificates: [Certificate]
-    /// `nil` where lists are not looked at.
+    /// The revocation lists, or `nil` if revocation checking is off.
     package let revocations: Revocations?
-    /// Whether the file revokes certificates, and nobody looks.
+    /// Whether the file revokes certificates although revocation checking is off.
     package let hasUnusedLists: Bool
     let remark: String?
     let objects: [Owned]
-    /// Those that are looked at, with the comparable names of their issuers.
+    /// The revocation lists in use, each in DER with the normalised name of its issuer.
     let encodedLists: [(issuer: String, der: [UInt8])]
     private let name: String
     private let library: OpenSSL
-    /// One with all certificates, then some in which no two have one name: without key identifiers the library tries only the
-    /// first CA of a name.
+    /// The OpenSSL stores to try in order. The first has all certificates. CAs that share a name are also spread over
+    /// further stores, because without key identifiers OpenSSL tries only the first CA of each name.
     private let stores: [Owned]
-    /// The CAs that peers have sent, by how their certificates name the first. A resumed session brings only its own.
+    /// The intermediate CAs that peers have sent, keyed by the issuer of the peer's certificate. They are cached
+    /// because a resumed session provides only the peer's leaf certificate.
     private let sentIssuers = Mutex<[Issuer: [Certificate]]>([:])
 
     private static let (namesakeLimit, issuerLimit) = (16, 4_096)
 
     /// Reads the file. Blocks.
     ///
-    /// - Parameter older: lists that count besides those of the file.
+    /// - Parameter older: revocation lists to use in addition to those in the file.
     init(_ settings: TLSSettings, keeping older: [[UInt8]] = [], _ library: OpenSSL) throws(SecurityError) {
         let content = try settings.trustStore.map { file throws(SecurityError) in try KeyStore(file, library) }
         let (name, trusted) = (settings.trustStore?.path ?? "the system's store", content?.trusted ?? [])
@@ -38,7 +40,7 @@ package final class TrustStore: Sendable {
         do { objects = try trusted.map(library.certificate) } catch { throw SecurityError("\(name): \(error)") }
         let own = content?.lists ?? []
         let encoded = own + older.filter { !own.contains($0) }
-        // One that cannot be read matters only where lists are checked.
+        // A list that cannot be parsed is an error only if revocation checking is on; see below.
         let lists = encoded.compactMap { try? RevocationList(der: $0) }
         if settings.checksRevocation {
             guard !encoded.isEmpty else {
@@ -53,7 +55,8 @@ package final class TrustStore: Sendable {
         }
         encodedLists = settings.checksRevocation ? zip(lists, encoded).map { ($0.issuer.comparableName, $1) } : []
         hasUnusedLists = !settings.checksRevocation && lists.contains { $0.count > 0 }
-        // One that only the library can read is trusted, and not watched.
+        // A certificate that OpenSSL can parse but `Certificate` cannot is still trusted, but its expiry is not
+        // monitored.
         let known = zip(trusted, objects).compactMap { der, object in (try? Certificate(der: der)).map { ($0, object) }
         }
         certificates = known.map(\.0)
@@ -66,14 +69,14 @@ package final class TrustStore: Sendable {
         }
     }
 
-    /// Judges a path that another trust store has accepted.
+    /// Verifies a certificate chain that another trust store has accepted.
     package func verify(_ path: CertificatePath, as use: Certificate.Use) -> Result<CertificatePath, CertificateRefusal>
     {
-        // The library has read them before.
+        // Parsing should not fail, because OpenSSL has parsed these certificates before.
         verify(path.certificates[0], path.certificates.compactMap { try? library.certificate($0.der) }, as: use)
     }
 
-    /// - Parameter chain: begins with the leaf.
+    /// Verifies a chain of OpenSSL certificates that starts with the leaf.
     func verify(
         _ leaf: Certificate, _ chain: [Owned], as use: Certificate.Use
     ) -> Result<CertificatePath, CertificateRefusal> {
@@ -86,7 +89,7 @@ package final class TrustStore: Sendable {
         return verify(leaf, library.OPENSSL_sk_value(stack, 0), sentWith: stack, as: use, parameters: nil)
     }
 
-    /// - Parameter parameters: those of a connection, with the host that it expects.
+    /// - Parameter parameters: a connection's OpenSSL verification parameters, which include the expected host name.
     func verify(
         _ leaf: Certificate, _ object: OpaquePointer?, sentWith others: OpaquePointer?, as use: Certificate.Use,
         parameters: OpaquePointer?
@@ -107,7 +110,8 @@ package final class TrustStore: Sendable {
                 guard leaf.allows(use) else { return .failure(CertificateRefusal(.wrongUse(use), leaf)) }
                 return judge(library.X509_STORE_CTX_get0_chain(check), of: leaf)
             }
-            // A signature that did not fit must not be taken for the reason of a later failure.
+            // Clear OpenSSL's error queue, so that a signature mismatch from this attempt is not reported as the cause
+            // of a later failure.
             library.ERR_clear_error()
             guard case .failure(let found) = result else { return result }
             if refusal == foreign { refusal = found }
@@ -116,7 +120,7 @@ package final class TrustStore: Sendable {
         return .failure(refusal)
     }
 
-    /// Judges the certificate of a resumed session, at which the library does not look again.
+    /// Verifies the peer's certificate for a resumed session, which OpenSSL does not verify again.
     func verify(resumed leaf: Certificate, as use: Certificate.Use) -> Result<CertificatePath, CertificateRefusal> {
         let chain = [leaf] + sentIssuers.withLock { $0[leaf.issuer] ?? [] }
         return verify(CertificatePath(chain, anchorIndex: 0), as: use)
@@ -145,10 +149,10 @@ package final class TrustStore: Sendable {
         return .success(path)
     }
 
-    /// The numbers are the library's `X509_V_ERR_…`.
+    /// Translates OpenSSL's verification error. The numbers are its `X509_V_ERR_…` codes.
     private func refusal(_ check: OpaquePointer, _ leaf: Certificate, _ use: Certificate.Use) -> CertificateRefusal {
         let der = library.encode(library.X509_STORE_CTX_get_current_cert(check), library.i2d_X509)
-        // It only makes the message better.
+        // The failing certificate only makes the message more precise, so fall back to the leaf if it cannot be parsed.
         let culprit = (try? Certificate(der: der)) ?? leaf
         return switch library.X509_STORE_CTX_get_error(check) {
         case 2, 7, 18...21: CertificateRefusal(.foreign(store: name), leaf)
@@ -161,7 +165,7 @@ package final class TrustStore: Sendable {
         }
     }
 
-    /// Without certificates it is the system's.
+    /// Creates an OpenSSL store that trusts these certificates, or the system's CAs if the list is empty.
     private static func store(of certificates: [Owned], _ name: String, _ library: OpenSSL) throws(SecurityError)
         -> Owned
     {

@@ -5,32 +5,33 @@ import ConclaveTLS
 
 /// Why a connection is closed.
 package enum CloseReason: Equatable, Sendable {
-    /// This side asked for it.
+    /// This side closed the connection.
     case local
     /// Both directions ended in an orderly way, the peer's first.
     case peerFinished
-    /// The system says so: reset, broken pipe, timed out.
+    /// A system call failed, for example because of a reset, a broken pipe or a timeout.
     case failed(Errno)
     /// The peer did not read: more than the limit was waiting to be sent.
     case outputLimit(pendingBytes: Int)
-    /// What was left to send before closing did not go out in time.
+    /// The remaining output could not be sent within the timeout for closing.
     case flushTimeout
-    /// The peer sent an alert, or something that is no valid record.
+    /// The peer sent a TLS alert or an invalid record.
     case tlsFailed(String)
-    /// The loop ended.
+    /// The event loop was shut down.
     case loopEnded
 }
 
-/// Hears of a connection, on its loop. Never called from within a call to the connection.
+/// Receives a connection's events on its event loop. It is never called re-entrantly from a method of the connection.
 package protocol ConnectionDelegate: AnyObject {
-    /// Bytes came. They are gone when this returns.
+    /// Delivers received bytes, which are valid only during this call.
     func connection(_ connection: Connection, received bytes: Span<UInt8>)
     /// The peer will send nothing more, but may still read. Without an implementation the connection sends what is left
     /// and closes.
     func connectionReachedEnd(_ connection: Connection)
-    /// Output had to wait for the peer, and now all of it is sent. Not told once the connection is finishing.
+    /// Called when output that was blocked by a full socket has been sent completely. Not called once the connection is
+    /// finishing.
     func connectionDrained(_ connection: Connection)
-    /// The connection is closed; the last call, and exactly one.
+    /// Called exactly once, as the last call, after the connection has closed.
     func connection(_ connection: Connection, closed reason: CloseReason)
 }
 
@@ -39,49 +40,51 @@ extension ConnectionDelegate {
     package func connectionDrained(_ connection: Connection) {}
 }
 
-/// One non-blocking stream on a loop: reads are handed to a delegate, writes are collected and sent with one call per
-/// turn.
+/// A non-blocking stream socket on an event loop. Received bytes go to a delegate, and writes are batched into one
+/// system call per turn of the loop.
 ///
-/// Everything here happens on the loop. Reading: one recv(2) per turn into the loop's buffer. Writing: appends to one
-/// buffer, which is sent at the end of the turn; what the system does not take waits until the socket is writable. If
-/// more than ``Options/outputLimitBytes`` wait and the system takes nothing, the connection is reset.
+/// Use a connection only on its loop. It makes one recv(2) call per turn, into the loop's buffer. Writes are appended
+/// to an output buffer that is sent at the end of the turn; whatever the kernel does not accept waits until the socket
+/// is writable. If more than ``Options/outputLimitBytes`` remain unsent, the connection is reset.
 ///
-/// With TLS what is written collects in a buffer of its own, and only the engine appends to the one that is sent.
+/// With TLS, writes collect in a separate plaintext buffer, and only the TLS engine appends to the output buffer.
 ///
-/// The loop keeps the connection, and the connection its delegate, until it is closed.
+/// Until the connection is closed, the loop retains the connection and the connection retains its delegate.
 package final class Connection {
     package struct Options: Sendable {
         /// How many bytes may wait to be sent.
         package var outputLimitBytes = 4 << 20
-        /// TCP_NODELAY: replies leave at once. Only for connections with a peer address.
+        /// Whether to set TCP_NODELAY, so that replies are sent immediately. Applies only to connections with a peer
+        /// address.
         package var noDelay = true
 
         package init() {}
     }
 
-    /// Counts since the connection was made.
+    /// Traffic counters since the connection was created.
     package struct Statistics: Sendable {
         package var bytesReceived: Int64 = 0
         package var bytesSent: Int64 = 0
         package var receiveCalls: Int64 = 0
         package var sendCalls: Int64 = 0
-        /// When bytes came last; when the connection was made if none did.
+        /// When bytes last arrived, or when the connection was created if none have.
         package var lastReceived: Instant
     }
 
     private enum Phase {
         case open
-        /// Sends what is left, then finishes.
+        /// The connection is sending its remaining output before it closes.
         case flushing
-        /// All is sent and the end told to the peer; reads on and drops it until the peer ends, because closing with
-        /// unread bytes would reset the connection and could destroy what the peer has not read yet.
+        /// All output is sent and the sending direction is shut down. Input is read and discarded until the peer
+        /// closes, because closing with unread input would send a reset, which could destroy data that the peer has not
+        /// read yet.
         case lingering
         case closed(CloseReason, isTold: Bool)
     }
 
     package let loop: EventLoop
     package let peerAddress: SocketAddress?
-    /// Free for the owner, for instance to find its own state.
+    /// A value for the owner's use, such as a key to its own state for this connection.
     package var tag: UInt64 = 0
     package private(set) var statistics: Statistics
 
@@ -94,22 +97,22 @@ package final class Connection {
     /// The peer has finished sending.
     private var isAtEnd = false
     private var hasUntoldEnd = false
-    /// The system took less than all; waiting until the socket is writable.
+    /// Whether the kernel's send buffer is full, so that the connection waits for the socket to become writable.
     private var isBlocked = false
     private var isEnrolled = false
     private let tls: TLSEngine?
-    /// With TLS: what has been written and not encrypted yet.
+    /// With TLS, the output that has been written but not encrypted yet.
     private var plaintext = ByteWriter()
     private var output = ByteWriter()
     /// How much of `output` is sent.
     private var sentBytes = 0
     private var deadline: TimerToken?
-    /// When output goes out that is in no hurry.
+    /// The timer that flushes output queued by ``sendLater(_:by:)``.
     private var later: TimerToken?
 
-    /// Takes over a connected socket, which it closes in the end; also if this throws.
+    /// Takes ownership of a connected socket. The socket is closed if this throws.
     ///
-    /// - Parameter tls: from the ``TLSHandshake`` of this socket.
+    /// - Parameter tls: the engine from this socket's completed ``TLSHandshake``.
     package init(
         loop: EventLoop, socket: Socket, peerAddress: SocketAddress?, delegate: any ConnectionDelegate,
         options: Options = Options(), tls: TLSEngine? = nil
@@ -144,8 +147,8 @@ package final class Connection {
 
     // MARK: Writing
 
-    /// Appends to the output in place; `body` must not use the connection. After the connection is closed or finishing,
-    /// what is written goes nowhere.
+    /// Lets `body` append directly to the output buffer; `body` must not use the connection. Output is discarded once
+    /// the connection is finishing or closed.
     package func withOutput(_ body: (inout ByteWriter) -> Void) {
         guard tls == nil else { return withPlaintext(body) }
         if output.bytes.capacity == 0 { output.bytes = loop.takeSpareBuffer() }
@@ -164,7 +167,8 @@ package final class Connection {
     /// Appends to the output.
     package func send(_ bytes: [UInt8]) { withOutput { $0.writeRaw(bytes) } }
 
-    /// Appends to the output, and copies nothing if nothing waits there.
+    /// Appends to the output. Without TLS and with no output pending, the array becomes the output buffer without a
+    /// copy.
     package func send(handingOver bytes: consuming [UInt8]) {
         guard tls == nil, output.count == 0, case .open = phase else { return send(bytes) }
         releaseEmptyOutput()
@@ -172,9 +176,10 @@ package final class Connection {
         outputGrew(from: 0)
     }
 
-    /// Appends to the output what may go out a little later: at the latest at `deadline`, or with what is sent before.
+    /// Appends output that is not urgent. It is sent together with the next regular output, or at `deadline` at the
+    /// latest.
     package func sendLater(_ bytes: [UInt8], by deadline: Instant) {
-        // Much is worth a call of its own.
+        // A large amount of output justifies its own system call, so it is not delayed.
         guard case .open = phase, pendingBytes + bytes.count <= Self.laterLimit else { return send(bytes) }
         if tls == nil {
             if output.bytes.capacity == 0 { output.bytes = loop.takeSpareBuffer() }
@@ -189,10 +194,10 @@ package final class Connection {
         }
     }
 
-    /// How many bytes wait for a deadline at most.
+    /// The most bytes that ``sendLater(_:by:)`` holds back.
     private static let laterLimit = 64 << 10
 
-    /// Sends what waits now instead of at the end of the turn.
+    /// Sends the pending output now instead of at the end of the turn.
     package func flush() {
         guard !isBlocked, pendingBytes > 0, !isClosed else { return }
         transfer()
@@ -200,7 +205,7 @@ package final class Connection {
 
     private func outputGrew(from start: Int) {
         guard case .open = phase else {
-            // What waits from before the end was asked for stays; this came later.
+            // The connection is finishing or closed, so discard the new bytes but keep the earlier output.
             output.truncate(to: start)
             return releaseEmptyOutput()
         }
@@ -229,7 +234,7 @@ package final class Connection {
         loop.atTurnEnd(self)
     }
 
-    /// One send(2).
+    /// Encrypts the pending output if necessary, and makes one send(2) call.
     private func transfer() {
         if let tls, !encrypt(tls) { return }
         statistics.sendCalls += 1
@@ -247,7 +252,7 @@ package final class Connection {
         }
     }
 
-    /// Idle connections hold no output buffer.
+    /// Returns an empty output buffer to the loop's pool, so that idle connections hold no buffer.
     private func releaseEmptyOutput() {
         guard output.count == 0 else { return }
         var empty: [UInt8] = []
@@ -271,8 +276,7 @@ package final class Connection {
 
     // MARK: Reading
 
-    /// Stops reading; the peer is held back by the system's buffers. A peer that resets the connection is still
-    /// noticed.
+    /// Stops reading, so that TCP flow control slows the peer down. A reset by the peer is still noticed.
     package func pauseReading() {
         guard !isPaused else { return }
         isPaused = true
@@ -287,7 +291,7 @@ package final class Connection {
 
     package var isReadingPaused: Bool { isPaused }
 
-    /// Whether the next read will find the end. A system call.
+    /// Whether the connection is closed or the next read would find the end of the stream. Costs a system call.
     package var hasPeerLeft: Bool { isClosed || socket.peek() == .end }
 
     private var wantsToRead: Bool {
@@ -342,7 +346,7 @@ package final class Connection {
         pendingGrew()
     }
 
-    /// - Returns: false if that has closed the connection.
+    /// Encrypts the pending plaintext into the output. Returns `false` if an error has closed the connection.
     private func encrypt(_ tls: TLSEngine) -> Bool {
         guard plaintext.count > 0 else { return true }
         if output.bytes.capacity == 0 { output.bytes = loop.takeSpareBuffer() }
@@ -361,7 +365,8 @@ package final class Connection {
         if output.count > before { pendingGrew() }
         if !bytes.isEmpty, !isClosed { delegate?.connection(self, received: bytes.span) }
         guard tls.hasEnded else { return }
-        // The end may come with the last request. As without TLS, the delegate has a turn to answer before it hears so.
+        // The peer's `close_notify` may arrive with its last request. Report the end of the stream only at the end of
+        // the turn, so that the delegate can reply first, as it can without TLS.
         isAtEnd = true
         updateInterest()
         hasUntoldEnd = true
@@ -369,18 +374,18 @@ package final class Connection {
     }
 
     private func fail(_ error: SecurityError) {
-        // The alert, if the system takes it.
+        // Make one attempt to send the TLS alert that the engine has appended to the output.
         if sentBytes < output.count { _ = socket.send(output.bytes, from: sentBytes) }
         close(.tlsFailed(error.description))
     }
 
     // MARK: Closing
 
-    /// Sends what waits, tells the peer that this was all, and closes when the peer has ended too. Nothing more is
-    /// received.
+    /// Closes gracefully: sends the pending output, shuts down the sending direction, and waits for the peer to close.
+    /// The delegate receives no more bytes.
     ///
-    /// - Parameter timeoutMilliseconds: how long all that may take. If not everything is sent by then the connection is
-    ///   reset, otherwise it is closed.
+    /// - Parameter timeoutMilliseconds: the limit for all of these steps. After it, the connection is reset if output
+    ///   is still pending, and otherwise closed.
     package func finish(timeoutMilliseconds: Int64 = 2_000) {
         guard case .open = phase else { return }
         if let tls {
@@ -399,13 +404,14 @@ package final class Connection {
         }
     }
 
-    /// Closes now; what waits is dropped, and the peer gets an orderly end if it has nothing unread here.
+    /// Closes immediately and discards pending output. The peer sees an orderly close, unless this side has unread
+    /// input.
     package func close() { close(.local) }
 
     /// Closes now, and the peer gets a reset.
     package func reset() { close(.local, byReset: true) }
 
-    /// Everything is sent: the second half of ``finish(timeoutMilliseconds:)``.
+    /// Continues ``finish(timeoutMilliseconds:)`` once all output has been sent.
     private func endSending() {
         if isAtEnd { return close(.peerFinished) }
         phase = .lingering
@@ -442,7 +448,7 @@ extension Connection: ReadinessHandler {
             if case .open = phase, !isBlocked { delegate?.connectionDrained(self) }
         }
         if wantsToRead, readiness.isReadable || readiness.isBroken {
-            // A broken connection says how when it is read.
+            // Read from a broken connection too, because the read returns the specific error.
             readOnce()
         } else if readiness.isBroken, !isClosed {
             let errno = socket.pendingError

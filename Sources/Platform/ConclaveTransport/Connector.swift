@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// One attempt to connect, on a loop, with a deadline.
+/// One connection attempt with a deadline, running on an event loop.
 ///
-/// The loop keeps it until it is done. Exactly one call of `completion`, never from within
-/// ``connect(on:to:timeoutMilliseconds:_:)``, unless it is cancelled.
+/// The loop retains the attempt until it is done. Unless the attempt is cancelled, `completion` is called exactly once,
+/// and never from within ``connect(on:to:timeoutMilliseconds:_:)``.
 package final class Connector {
     package typealias Completion = (Result<Socket, SystemError>) -> Void
 
@@ -14,10 +14,10 @@ package final class Connector {
     private var watch: WatchToken?
     private var timer: TimerToken?
     private var completion: Completion?
-    /// Why it could not even start.
+    /// An error that occurred while starting the attempt. It is reported at the end of the turn.
     private var failure: SystemError?
 
-    /// Starts connecting; a socket that is handed out belongs to the callee and has TCP_NODELAY set.
+    /// Starts connecting. On success, `completion` takes ownership of the socket, which has TCP_NODELAY set.
     @discardableResult
     package static func connect(
         on loop: EventLoop, to address: SocketAddress, timeoutMilliseconds: Int64, _ completion: @escaping Completion
@@ -33,7 +33,7 @@ package final class Connector {
         self.completion = completion
     }
 
-    /// Gives up; `completion` is not called.
+    /// Abandons the attempt without calling `completion`.
     package func cancel() {
         completion = nil
         end()?.close()
@@ -58,7 +58,7 @@ package final class Connector {
         }
     }
 
-    /// Lets go of everything; the socket is the caller's.
+    /// Removes the watch and the timer, and passes ownership of the socket to the caller.
     private func end() -> Socket? {
         if let watch { loop.remove(watch) }
         if let timer { loop.cancel(timer) }
@@ -99,6 +99,6 @@ extension Connector: ReadinessHandler {
 }
 
 extension Connector: TurnEndHandler {
-    /// The outcome was known at once.
+    /// Reports the result of an attempt that succeeded or failed immediately.
     func turnEnded() { complete(failure) }
 }

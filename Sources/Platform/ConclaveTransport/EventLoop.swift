@@ -4,11 +4,16 @@ import Synchronization
 
 /// One thread that waits for descriptors, timers and work from other threads, and does one thing at a time.
 ///
-/// Members under "on the loop" may only be called there and trap elsewhere.
+/// The members in the section "On the loop" trap if they are called from another thread.
 ///
-/// One turn: wait; descriptors that are ready (at most 256, each handler does a bounded amount); timers that are due
-/// (at most 1,024); work from other threads (at most 1,024 items, never what the same turn added); hooks; connections
-/// send what they have collected. What is left over is done in the next turn, before which the loop does not wait.
+/// Each turn of the loop first waits, and then handles, in this order:
+/// 1. up to 256 ready descriptors, whose handlers each do a bounded amount of work;
+/// 2. up to 1,024 timers that are due;
+/// 3. up to 1,024 submitted work items, but none that this turn has submitted;
+/// 4. the hooks;
+/// 5. the output that connections have buffered.
+///
+/// If work is left over, the next turn starts without waiting.
 ///
 /// The thread keeps the loop alive until ``shutdown()``.
 package final class EventLoop: Sendable {
@@ -16,7 +21,8 @@ package final class EventLoop: Sendable {
     private let inbox = Mutex(Inbox())
     /// The thread that may touch `state`, 0 if there is none.
     private let owner = Atomic<UInt>(0)
-    // SAFETY: Between `init` and `deinit` only the thread in `owner` uses it, as `onLoop` checks. Ownership passes under the inbox lock.
+    // SAFETY: Between `init` and `deinit`, only the thread in `owner` uses `state`, as `onLoop` checks. Ownership
+    // passes between threads under the inbox lock.
     nonisolated(unsafe) private let state: LoopState
     private let waker: EventWakeup
     private let thread = Mutex<ThreadHandle?>(nil)
@@ -43,11 +49,11 @@ package final class EventLoop: Sendable {
 
     // MARK: From any thread
 
-    /// Has `work` run on the loop, in the order of submission, exactly once. Costs a system call only if the loop
-    /// waits.
+    /// Runs `work` on the loop exactly once, in the order of submission. Costs a system call only if the loop is
+    /// asleep.
     package func submit(_ work: @escaping @Sendable () -> Void) { add(work) }
 
-    /// Has `body` run on the loop and returns what it returns. Not cut short by cancellation.
+    /// Runs `body` on the loop and returns its result. Ignores cancellation.
     package func perform<R: Sendable, E: Error>(
         _ body: @escaping @Sendable () throws(E) -> R
     ) async throws(E) -> R {
@@ -62,15 +68,15 @@ package final class EventLoop: Sendable {
 
     /// Ends the loop after its current turn; may be called repeatedly and from the loop itself.
     ///
-    /// The loop then tells the handlers of all watched descriptors that they are abandoned (connections and listeners
-    /// close themselves), drops the timers without running them, runs the work that has come until then, and ends its
-    /// thread. Work submitted later is still run, one item at a time, on a short-lived thread that counts as the loop:
-    /// whoever hands something over gets it done, but nothing can be watched and no timer fires.
+    /// The loop then calls `abandoned()` on the handlers of all watched descriptors, so that connections and listeners
+    /// close. It drops the timers without running them, runs the work submitted so far, and ends its thread. Work
+    /// submitted later still runs, one item at a time, on a short-lived thread that counts as the loop. Such work
+    /// cannot watch descriptors, and its timers never fire.
     package func shutdown() {
         perform(inbox.withLock { $0.stop() })
     }
 
-    /// Blocks until the thread has ended. Not on the loop itself, and not in a task; see ``ended()``.
+    /// Blocks until the thread has ended. Do not call this on the loop itself. In a task, use ``ended()`` instead.
     package func join() {
         precondition(!isCurrent, "event loop \(name) cannot wait for its own end")
         let handle = thread.withLock { $0 }
@@ -86,15 +92,15 @@ package final class EventLoop: Sendable {
 
     // MARK: On the loop
 
-    /// The time at which the current turn began to act.
+    /// The time at which the current turn finished waiting.
     package var now: Instant { onLoop.now }
 
-    /// From now on the loop stays awake between events that follow each other closely; see ``SpinWait``.
+    /// Makes the loop spin instead of sleeping between events that follow each other closely; see ``SpinWait``.
     package func enableSpinWait() { onLoop.spinWait = SpinWait() }
 
-    /// Has `handler` hear when a descriptor is ready. The loop keeps the handler until ``remove(_:)``.
+    /// Calls `handler` whenever the descriptor is ready. The loop retains the handler until ``remove(_:)``.
     ///
-    /// Throws what the system says, and ECANCELED when the loop is ending.
+    /// Throws the poller's error, or ECANCELED if the loop is shutting down.
     package func watch(
         _ descriptor: FileDescriptor, for interest: Interest, handler: any ReadinessHandler
     ) throws(SystemError) -> WatchToken {
@@ -110,7 +116,8 @@ package final class EventLoop: Sendable {
         return token
     }
 
-    /// Changes what a handler wants to hear. A system call only if something changes; a removed token does nothing.
+    /// Changes the events that a watch reports. Does nothing if the interest is unchanged or the watch has been
+    /// removed.
     package func update(_ token: WatchToken, to interest: Interest) {
         let state = onLoop
         guard let entry = state.watches[token], entry.interest != interest else { return }
@@ -123,41 +130,44 @@ package final class EventLoop: Sendable {
         state.watches.setInterest(of: token, to: interest)
     }
 
-    /// Ends a watch; the handler hears nothing more, not even of what the current turn has found already. Before the
-    /// descriptor is closed. A removed token does nothing.
+    /// Removes a watch, if it still exists. The handler gets no more events, not even those already found in this turn.
+    /// Call this before closing the descriptor.
     package func remove(_ token: WatchToken) {
         let state = onLoop
         guard let entry = state.watches.remove(token) else { return }
         state.poller.remove(entry.descriptor, interest: entry.interest)
     }
 
-    /// Runs `work` on the loop at a moment, or in the next turn if it has passed. Those of one moment run in order.
+    /// Runs `work` on the loop at `deadline`, or as soon as possible if that has passed. Timers with equal deadlines
+    /// run in the order in which they were scheduled.
     @discardableResult
     package func schedule(at deadline: Instant, _ work: @escaping () -> Void) -> TimerToken {
         onLoop.timers.add(at: deadline, work)
     }
 
-    /// Takes a timer back and frees what it holds.
+    /// Cancels a timer and releases its closure.
     package func cancel(_ token: TimerToken) {
         onLoop.timers.cancel(token)
     }
 
-    /// Runs `hook` at the end of every turn, before connections send what they collected. Hooks run in the order they
-    /// came.
+    /// Runs `hook` at the end of every turn, before connections send their buffered output. Hooks run in the order in
+    /// which they were added.
     @discardableResult
     package func beforeWaiting(_ hook: @escaping () -> Void) -> HookToken { onLoop.hooks.add(hook) }
 
     package func remove(_ token: HookToken) { onLoop.hooks.remove(token) }
 
-    /// Calls back once at the end of this turn, after the hooks; if called from there, at the end of the next turn.
+    /// Calls the handler once at the end of this turn, after the hooks. A handler that is added from such a call runs
+    /// at the end of the next turn.
     func atTurnEnd(_ handler: any TurnEndHandler) { onLoop.turnEnd.append(handler) }
 
-    /// recv(2) into the loop's own buffer of 256 KiB; `body` sees the bytes if there are any. Not from within `body`.
+    /// Receives into the loop's shared 256 KiB buffer, and calls `body` if any bytes arrived. `body` must not call this
+    /// method again.
     package func receive(from socket: Socket, _ body: (Span<UInt8>) -> Void) -> TransferResult {
         onLoop.receiveBuffer.receive(from: socket, body)
     }
 
-    /// Empty arrays with storage, for output; see ``SpareBuffers``.
+    /// Returns an empty output buffer, reusing pooled storage if there is any; see ``SpareBuffers``.
     func takeSpareBuffer() -> [UInt8] { onLoop.spareBuffers.take() }
 
     func giveSpareBuffer(_ buffer: consuming [UInt8]) { onLoop.spareBuffers.give(buffer) }
@@ -226,7 +236,8 @@ package final class EventLoop: Sendable {
 
     private func end() {
         state.abandonAll()
-        // Closing and the last work may submit more; a few rounds get it done here, the rest is run aside.
+        // Closing connections and running the last work items may submit more work. Run a bounded number of rounds
+        // here, and leave the rest to a short-lived thread.
         for _ in 0..<64 {
             inbox.withLock { inbox in
                 if state.batch.isEmpty { inbox.take(into: &state.batch) }
@@ -246,7 +257,7 @@ package final class EventLoop: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// Runs late work on a thread of its own, or right here if the system has no more threads.
+    /// Runs work submitted after shutdown on a new thread, or on the calling thread if no thread can be created.
     private func startAside() {
         do throws(SystemError) {
             _ = try ThreadHandle(name: name) { [self] in runAside() }
@@ -270,7 +281,8 @@ package final class EventLoop: Sendable {
     }
 
     deinit {
-        // Nobody can submit any more, so the wake-up's number cannot be written to after it is closed.
+        // The poller is closed only now that no thread can submit work, so the waker's descriptor is never written
+        // after it is closed.
         state.poller.close()
     }
 }

@@ -1,22 +1,24 @@
 import Synchronization
 
-/// What other threads want a loop to do.
+/// A work item submitted to an event loop.
 typealias Work = @Sendable () -> Void
 
-/// The door between a loop and all other threads: the only state of a loop that is under a lock.
+/// The queue of work that other threads submit to an event loop. The loop keeps it under a lock.
 ///
-/// Phases: running → stopping → ended. Work is taken in every phase and run exactly once; see ``EventLoop/shutdown()``.
+/// The phases are running, stopping and ended. Work is accepted in every phase and runs exactly once; see
+/// ``EventLoop/shutdown()``.
 struct Inbox {
     enum Phase { case running, stopping, ended }
 
-    /// What somebody who adds work must do then.
+    /// What the caller must do after changing the inbox: nothing, wake the loop, or start a thread to run work that
+    /// arrived after the loop ended.
     enum Duty { case nothing, wake, runAside }
 
     private(set) var phase = Phase.running
     private var items: [Work] = []
     /// The loop waits, or is about to, and has not been woken since.
     private var isAsleep = false
-    /// After the end: a thread is running what came late.
+    /// Whether a temporary thread is running work that arrived after the loop ended.
     private var isRunningAside = false
     private var endWaiters: [CheckedContinuation<Void, Never>] = []
 
@@ -42,7 +44,8 @@ struct Inbox {
         return .wake
     }
 
-    /// The loop is awake and takes everything; `batch` must be empty and gives its storage.
+    /// Marks the loop as awake and moves all queued work into `batch`. `batch` must be empty, and the inbox reuses its
+    /// storage.
     mutating func take(into batch: inout [Work]) {
         isAsleep = false
         guard !items.isEmpty else { return }
@@ -51,17 +54,18 @@ struct Inbox {
 
     var isEmpty: Bool { items.isEmpty }
 
-    /// The loop wants to wait. `false` if there is something to do instead.
+    /// Marks the loop as asleep. Returns `false` instead if work is queued or the loop is stopping.
     mutating func fallAsleep() -> Bool {
         guard items.isEmpty, phase == .running else { return false }
         isAsleep = true
         return true
     }
 
-    /// Gives back work that the loop took and did not get to; it comes before all other.
+    /// Returns work that the loop took but did not run to the front of the queue.
     mutating func putBack(_ work: [Work]) { items.insert(contentsOf: work, at: 0) }
 
-    /// The loop ends. Work that came since it last looked is to be run aside.
+    /// Marks the loop as ended. Returns the tasks waiting for that, and whether a temporary thread must run leftover
+    /// work.
     mutating func end() -> (waiters: [CheckedContinuation<Void, Never>], duty: Duty) {
         phase = .ended
         let waiters = endWaiters
@@ -69,14 +73,15 @@ struct Inbox {
         return (waiters, items.isEmpty ? .nothing : dutyAfterChange())
     }
 
-    /// `false` if the loop has ended already.
+    /// Registers a task that waits for the loop to end. Returns `false` if the loop has already ended.
     mutating func awaitEnd(_ waiter: CheckedContinuation<Void, Never>) -> Bool {
         guard phase != .ended else { return false }
         endWaiters.append(waiter)
         return true
     }
 
-    /// Somebody running aside has done what it took. `false` if nothing has come since, and it must go.
+    /// Gives the temporary thread its next batch of late work. Returns `false` if there is none, and the thread must
+    /// then exit.
     mutating func takeAside(into batch: inout [Work]) -> Bool {
         guard !items.isEmpty else {
             isRunningAside = false

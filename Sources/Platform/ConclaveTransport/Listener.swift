@@ -1,17 +1,19 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// Accepts connections on a loop.
+/// Accepts connections on an event loop.
 ///
-/// When the process or the system has no descriptor left, connections that wait would make the loop spin: the listener
-/// then gives up a descriptor it holds in reserve to accept and close them, tells `onShortage`, and leaves the rest
-/// alone for ``pauseMilliseconds``. Connections that exist are served on.
+/// If descriptors run out, pending connections would make the loop spin. The listener then frees a spare descriptor to
+/// accept and close them, calls `onShortage`, and stops accepting for ``pauseMilliseconds``. Existing connections are
+/// not affected.
 ///
-/// It can also leave the last descriptors of the process to others: a connection that would take one of them is closed at once.
+/// The listener can also keep the process's last descriptors free for other uses, by immediately closing a connection
+/// that takes one of them.
 package final class Listener {
-    /// A connection came. The socket belongs to the callee.
+    /// Called for each new connection. The callback takes ownership of the socket.
     package typealias Acceptance = (_ socket: Socket, _ peer: SocketAddress?) -> Void
-    /// Accepting failed for want of descriptors or memory; so many waiting connections were closed.
+    /// Called when accepting fails for lack of descriptors or memory, with the number of pending connections that were
+    /// closed.
     package typealias Shortage = (_ errno: Errno, _ closedCount: Int) -> Void
 
     static let acceptsPerTurn = 64
@@ -28,12 +30,12 @@ package final class Listener {
     private var reserve: FileDescriptor?
     private var pause: TimerToken?
 
-    /// Takes over a socket that listens, which it closes in the end; also if this throws. Called on the loop, as are
-    /// the callbacks.
+    /// Takes ownership of a listening socket, and closes it if this throws. Call this on the loop, where the callbacks
+    /// also run.
     ///
     /// - Parameters:
-    ///   - reservedCount: how many descriptors of the process are not for connections.
-    ///   - acceptOne: for tests; the system's accept otherwise.
+    ///   - reservedCount: how many of the process's descriptors connections must leave free.
+    ///   - acceptOne: accepts one connection. Tests replace it to inject errors.
     package init(
         loop: EventLoop, socket: Socket, reservedCount: Int = 0,
         acceptOne: @escaping (Socket) -> Socket.AcceptResult = { $0.accept() },
@@ -45,7 +47,8 @@ package final class Listener {
         self.acceptOne = acceptOne
         self.onShortage = onShortage
         self.onAccept = onAccept
-        reserve = try? FileDescriptor.reserve()  // Without one, waiting connections just wait.
+        // Without a spare descriptor, pending connections simply stay in the backlog during a shortage.
+        reserve = try? FileDescriptor.reserve()
         do throws(SystemError) {
             watch = try loop.watch(socket.descriptor, for: .readable, handler: self)
         } catch {
@@ -55,7 +58,7 @@ package final class Listener {
         }
     }
 
-    /// Where it listens, with the port that the system chose; `nil` once it is closed.
+    /// The listening address, including a port that the system chose, or `nil` once the listener is closed.
     package var address: SocketAddress? { watch == nil ? nil : socket.localAddress }
 
     /// Stops listening; connections that wait are refused by the system.
@@ -102,7 +105,8 @@ package final class Listener {
         onShortage(errno, closed)
     }
 
-    /// Accepts with the reserve's number and closes, so that those who wait learn at once that they must go elsewhere.
+    /// Uses the spare descriptor to accept and close pending connections, so that their clients can try another server
+    /// immediately. Returns how many were closed.
     private func dropWaiting() -> Int {
         var count = 0
         for _ in 0..<Self.acceptsPerTurn {
@@ -114,7 +118,8 @@ package final class Listener {
                 accepted.close()
                 count += 1
             }
-            reserve = try? FileDescriptor.reserve()  // Somebody else may have taken it; the next rest tries again.
+            // Another thread may have taken the freed descriptor. If so, the listener tries again after its pause.
+            reserve = try? FileDescriptor.reserve()
             guard case .accepted = result else { break }
         }
         return count
@@ -123,7 +128,8 @@ package final class Listener {
     private func wakeUp() {
         pause = nil
         guard let watch else { return }
-        if reserve == nil { reserve = try? FileDescriptor.reserve() }  // As above.
+        // If there is still no spare descriptor, the listener works without one.
+        if reserve == nil { reserve = try? FileDescriptor.reserve() }
         loop.update(watch, to: .readable)
     }
 }

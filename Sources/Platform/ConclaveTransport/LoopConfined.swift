@@ -1,4 +1,4 @@
-/// Carries something that lives on one event loop across threads, without letting anybody touch it elsewhere.
+/// Wraps a value that belongs to one event loop, so that it can be passed between threads but used only on that loop.
 // SAFETY: `value` is only reached through `withValue`, which traps off the loop; other threads call it inside
 // `submit` or `perform`. Any thread may release it last, so no `deinit` in `value` may touch the loop's state.
 package final class LoopConfined<Value>: @unchecked Sendable {

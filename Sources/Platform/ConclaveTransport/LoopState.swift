@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// Something to call at the end of a turn: connections that have output to send or news to tell.
+/// An object that is called at the end of a turn, such as a connection with output to send or a close to report.
 protocol TurnEndHandler: AnyObject {
     func turnEnded()
 }
 
-/// What a loop's thread owns; see ``EventLoop``.
+/// The state that only the event loop's thread accesses; see ``EventLoop``.
 final class LoopState {
     var poller: SystemPoller
     var watches = WatchRegistry()
@@ -18,7 +18,7 @@ final class LoopState {
     var batchPosition = 0
     var now = SystemClock.now()
     var isEnding = false
-    /// `nil` for a loop that always sleeps when it has nothing to do.
+    /// The policy for spinning, or `nil` if the loop always sleeps when it has nothing to do.
     var spinWait: SpinWait?
     let receiveBuffer = ReceiveBuffer()
     var spareBuffers = SpareBuffers()
@@ -38,8 +38,9 @@ final class LoopState {
         now = SystemClock.now()
     }
 
-    /// - Parameter hasMail: whether another thread has brought work.
-    /// - Returns: whether there is something to do.
+    /// Polls without sleeping until there is work or the time limit for spinning has passed.
+    /// - Parameter hasMail: whether another thread has submitted work.
+    /// - Returns: whether there is work to do.
     func stayAwake(from begin: Instant, hasMail: () -> Bool) -> Bool {
         repeat {
             wait(mayWait: false)
@@ -66,7 +67,7 @@ final class LoopState {
     }
 
     func endTurn() {
-        // Hooks may add and remove hooks.
+        // Iterate over a copy, because a hook may add or remove hooks.
         let hooks = hooks
         hooks.run()
         guard !turnEnd.isEmpty else { return }
@@ -79,7 +80,7 @@ final class LoopState {
     func abandonAll() {
         isEnding = true
         for token in watches.tokens {
-            // A handler may have removed another one.
+            // An earlier handler may already have removed this watch.
             guard let entry = watches.remove(token) else { continue }
             poller.remove(entry.descriptor, interest: entry.interest)
             entry.handler?.abandoned()
@@ -93,7 +94,7 @@ final class LoopState {
         return left
     }
 
-    /// Drops what an ended loop will never use.
+    /// Releases the timers, hooks and buffers of a loop that has ended.
     func clear() {
         timers.removeAll()
         hooks = HookList()
@@ -102,12 +103,12 @@ final class LoopState {
     }
 }
 
-/// Names one hook.
+/// Identifies a hook, so that it can be removed.
 package struct HookToken: Hashable, Sendable {
     let number: UInt64
 }
 
-/// What runs at the end of every turn.
+/// The closures that run at the end of every turn.
 struct HookList {
     private var hooks: [(number: UInt64, hook: () -> Void)] = []
     private var nextNumber: UInt64 = 0
@@ -123,7 +124,7 @@ struct HookList {
     func run() { for (_, hook) in hooks { hook() } }
 }
 
-/// The memory that a loop's reads go to, one read at a time.
+/// The buffer that all reads on a loop share, one read at a time.
 final class ReceiveBuffer {
     static let size = 256 << 10
     private let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: ReceiveBuffer.size, alignment: 64)
@@ -137,7 +138,8 @@ final class ReceiveBuffer {
         guard case .bytes(let count) = result, count > 0 else { return result }
         isInUse = true
         defer { isInUse = false }
-        // The span ends with the call, and the memory is not touched before.
+        // The span is valid only during this call, and `isInUse` keeps another read from overwriting the memory
+        // meanwhile.
         body(UnsafeBufferPointer(rebasing: memory.bindMemory(to: UInt8.self)[..<count]).span)
         return result
     }

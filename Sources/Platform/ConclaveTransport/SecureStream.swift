@@ -8,18 +8,18 @@ package final class SecureStream: Sendable {
     // SAFETY: The stream takes the engine over, and reaches it only through the mutex.
     private struct Shared: @unchecked Sendable {
         let engine: TLSEngine
-        /// What reading has produced. It goes out before the next records.
+        /// TLS records that the engine produced while reading. They are sent before the next encrypted data.
         var replies: [UInt8] = []
     }
 
     private struct Sending {
         var records: [UInt8] = []
         var sentBytes = 0
-        /// How much plaintext they stand for.
+        /// The number of plaintext bytes that `records` contains in encrypted form.
         var sealedBytes = 0
     }
 
-    /// So much is encrypted at a time; the reader waits meanwhile.
+    /// The most bytes that are encrypted at a time, which limits how long the reading thread waits for the lock.
     private static let sliceBytes = 128 << 10
 
     private let shared: Mutex<Shared>
@@ -28,12 +28,13 @@ package final class SecureStream: Sendable {
     /// Takes over an engine whose handshake is over.
     package init(_ engine: TLSEngine) { shared = Mutex(Shared(engine: engine)) }
 
-    /// As a socket's `send`. After `wouldBlock` the next call must bring the same bytes: some are encrypted already.
+    /// Encrypts and sends like `Socket.send`. After `wouldBlock`, the next call must pass the same bytes, because some
+    /// of them are already encrypted.
     package func send(_ bytes: [UInt8], from offset: Int, on socket: Socket) -> TransferResult {
         sending.withLock { state in
             if state.records.isEmpty {
                 let slice = bytes[offset...].prefix(Self.sliceBytes)
-                // The reader hears why.
+                // The detailed TLS error is dropped here, because the reading thread reports why the connection failed.
                 guard (try? seal(slice, &state.records)) != nil else { return .failed(.brokenPipe) }
                 (state.sentBytes, state.sealedBytes) = (0, slice.count)
             }
@@ -47,7 +48,7 @@ package final class SecureStream: Sendable {
         }
     }
 
-    /// - Returns: the plaintext, and whether the peer has said that nothing follows.
+    /// Decrypts received records. Returns the plaintext, and whether the peer has sent `close_notify`.
     package func open(_ records: Span<UInt8>) throws(SecurityError) -> (bytes: [UInt8], hasEnded: Bool) {
         try shared.withLock { state throws(SecurityError) in
             let bytes = try state.engine.open(records, records: &state.replies)
@@ -58,7 +59,7 @@ package final class SecureStream: Sendable {
         }
     }
 
-    /// Tells the peer that nothing follows, if the socket takes that at once.
+    /// Sends `close_notify` if that is possible without blocking.
     package func end(on socket: Socket) {
         let last = shared.withLock { state in
             state.engine.end(records: &state.replies)

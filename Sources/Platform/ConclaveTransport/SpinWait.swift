@@ -1,16 +1,18 @@
-/// Decides whether a loop stays awake for a moment instead of sleeping.
+/// Decides whether an event loop spins briefly instead of sleeping.
 ///
-/// Falling asleep and being woken takes about as long as a client on the same machine needs for its next request. A loop stays awake
-/// only where the wait before the last was that short: waits for a client and for the disk often take turns.
+/// Sleeping and waking up takes about as long as a client on the same machine needs to send its next request. The loop
+/// spins only if its second-to-last wait was that short. That wait is the better predictor, because waits for a client
+/// and waits for the disk often alternate.
 ///
 /// - Source: Karlin, Li, Manasse, Owicki: Empirical Studies of Competitive Spinning (SOSP 1991).
 package struct SpinWait {
-    /// How long a loop stays awake at the most.
+    /// The longest time that a loop spins.
     package static let nanoseconds: Int64 = 60_000
     private static let longestRest = 256
 
     private var wereShort = (beforeLast: false, last: false)
-    /// Waits that are slept through in any case, now and after the next spin in vain: whoever is awaited may need this processor.
+    /// The backoff after a spin that found no work, because the awaited thread may need this processor. `rest` is the
+    /// number of waits that must still sleep, and `nextRest` is the backoff after the next failed spin.
     private var rest = 0
     private var nextRest = 1
 

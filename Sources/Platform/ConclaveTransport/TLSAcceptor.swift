@@ -3,45 +3,48 @@ import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 
-/// Shares a loop between the handshakes of accepted connections and those who are connected already.
+/// Schedules the TLS handshakes of accepted connections, so that they do not starve established connections on the same
+/// event loop.
 ///
 /// ```
 /// silent ─ first byte ─▶ waiting ─ a place is free ─▶ under way ─▶ completion
 /// ```
 ///
-/// A step costs about a millisecond, so a turn has few. Only a handshake that is under way costs memory. If all places are
-/// taken, the oldest one makes room once it has had its time: peers that stall cannot keep others out.
+/// A handshake step costs about a millisecond, so each turn of the loop runs only a few. Only running handshakes use
+/// memory, and their number is limited. At that limit, the oldest is evicted after its grace period, so stalled peers
+/// cannot lock other peers out.
 package final class TLSAcceptor {
     package struct Options: Sendable {
-        /// For the first byte, and again for the handshake.
+        /// The timeout for the first byte. The same timeout applies again to the handshake itself.
         package var timeoutMilliseconds = Int64(Limits.handshakeTime.value) * 1000
         package var places = Limits.handshakes.value
-        /// How long a handshake keeps its place although others wait.
+        /// How long a running handshake is safe from eviction while other connections are waiting.
         package var graceMilliseconds: Int64 = 2_000
-        /// Whether a connect request without TLS is answered by an alert, from which our client learns what it lacks.
+        /// Whether a connect request without TLS is answered with a TLS alert, from which Conclave's client learns that
+        /// the port requires TLS.
         package var alertsPlainClients: Bool
 
         package init(alertsPlainClients: Bool = false) { self.alertsPlainClients = alertsPlainClients }
     }
 
     private static let stepsPerTurn = 8
-    /// Between two handshakes that lose their places. In a rush the clients are slow too: if all of them were ended, all would
-    /// come again and be slower still.
+    /// The minimum time between two evictions. During a burst of connections, legitimate clients are slow too. Evicting
+    /// them all would make them reconnect and add to the load.
     private static let evictionGapMilliseconds: Int64 = 50
 
     private let loop: EventLoop
     private let options: Options
     private var serial = 0
     private var all: [Int: TLSHandshake] = [:]
-    /// When each got its place.
+    /// The running handshakes by serial number, each with the time at which it was admitted.
     private var underWay: [Int: Instant] = [:]
     private var waiting = RingBuffer<Int>()
-    /// Under way, with something to do.
+    /// The running handshakes that are ready for their next step.
     private var due = RingBuffer<Int>()
     private var nextEviction = Instant.start
     private var isEnrolled = false
     private var timer: TimerToken?
-    /// Handshakes that were ended because all places were taken.
+    /// The number of handshakes evicted because the limit on concurrent handshakes was reached.
     package private(set) var evictions = 0
 
     package init(loop: EventLoop, options: Options = Options()) {
@@ -49,12 +52,13 @@ package final class TLSAcceptor {
         self.options = options
     }
 
-    /// Connections that have been accepted and not handed on.
+    /// The number of accepted connections whose handshake has not finished.
     package var count: Int { all.count }
 
-    /// Takes over a socket.
+    /// Takes ownership of an accepted socket and schedules its handshake.
     ///
-    /// - Parameter allowsPlain: whether a peer that begins with something else is handed on, with nothing read.
+    /// - Parameter allowsPlain: whether a connection that does not start with TLS is passed to `completion` with its
+    ///   input unread, instead of being rejected.
     package func accept(
         _ socket: Socket, _ context: TLSContext, allowsPlain: Bool,
         _ completion: @escaping (TLSHandshake.Outcome) -> Void
@@ -74,13 +78,13 @@ package final class TLSAcceptor {
         all[number] = handshake
     }
 
-    /// Ends the connection that has been here longest; one whose handshake has not begun, if there is one.
+    /// Closes the oldest connection whose handshake has not started, or the oldest connection if all have started.
     package func makeRoom() {
         guard let oldest = all.keys.filter({ underWay[$0] == nil }).min() ?? all.keys.min() else { return }
         all[oldest]?.fail(Self.tooSlow)
     }
 
-    /// Closes all; their completions are not called.
+    /// Closes all pending connections without calling their completions.
     package func close() {
         for handshake in all.values { handshake.cancel() }
         (all, underWay) = ([:], [:])
@@ -121,7 +125,8 @@ extension TLSAcceptor: TurnEndHandler {
     func turnEnded() {
         isEnrolled = false
         for step in 0..<Self.stepsPerTurn {
-            // Those under way come first, but for one step: peers that drip bytes must not keep new ones waiting.
+            // Running handshakes have priority, except in the first step of each turn. Otherwise peers that trickle
+            // bytes could keep new connections waiting for ever.
             guard let next = (step == 0 ? admit() : nil) ?? due.popFirst() ?? admit() else { return }
             all[next]?.step()
         }

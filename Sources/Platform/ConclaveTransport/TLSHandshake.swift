@@ -3,16 +3,18 @@ import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 
-/// A socket from its connection until TLS is agreed on, on a loop, with a deadline.
+/// Performs the TLS handshake of a connected socket on an event loop, with a deadline.
 ///
-/// Nobody else has the socket meanwhile, so nothing can be sent on it too early. The loop keeps the handshake until it is
-/// done. Exactly one call of the completion, never from within the call that begins it, unless it is cancelled.
+/// The handshake owns the socket, so no application data can be sent too early. The loop retains the handshake until it
+/// is done. Unless it is cancelled, the completion is called exactly once, and never from within the call that starts
+/// it.
 package final class TLSHandshake {
     package enum Outcome {
-        /// The socket belongs to the callee. Without an engine the peer does not speak TLS, where that is allowed.
+        /// The completion takes ownership of the socket. The engine is `nil` if the peer does not use TLS and the port
+        /// allows that.
         case open(Socket, TLSEngine?)
         case failed(SecurityError)
-        /// Who had connected has left before its handshake began, as a health check does.
+        /// The peer disconnected before the handshake began, as a health check does.
         case left
     }
 
@@ -28,12 +30,12 @@ package final class TLSHandshake {
     private var records: [UInt8] = []
     private var isAgreed = false
     private var hasHeard = false
-    /// Has ``step()`` called when there is time for it; `nil` for at once.
+    /// Asks the scheduler to call ``step()`` when it has capacity. If this is `nil`, each step runs immediately.
     var pace: ((TLSHandshake) -> Void)?
     var allowsPlain = false
     var alertsPlainClients = false
 
-    /// Takes over a socket that has been connected to a host.
+    /// Takes ownership of a socket connected to `host`, and starts the client's side of the handshake.
     @discardableResult
     package static func dial(
         on loop: EventLoop, _ socket: Socket, host: String, port: Int, _ context: TLSContext,
@@ -66,7 +68,7 @@ package final class TLSHandshake {
     /// Gives up and closes the socket; the completion is not called.
     package func cancel() { if release() != nil { socket.close() } }
 
-    /// Reads what has come, computes, and sends the answer.
+    /// Reads the available bytes, advances the handshake, and sends the resulting records.
     func step() {
         guard !isOver else { return }
         var bytes: [UInt8] = []
@@ -77,7 +79,8 @@ package final class TLSHandshake {
             case .wouldBlock: break
             }
         }
-        // When many wait, some have given up by their turn. Computing for those would make all the others give up too.
+        // In a long queue, some clients disconnect before their turn. Skip them, because the wasted work would make the
+        // remaining clients time out too.
         if role == .accepting, !hasBegun, socket.peek() == .end { return peerLeft() }
         do throws(SecurityError) {
             if engine == nil {
@@ -96,7 +99,8 @@ package final class TLSHandshake {
         if records.isEmpty {
             socket.close()
         } else if let last = try? Connection(loop: loop, socket: socket, peerAddress: nil, delegate: Deaf()) {
-            // Closing at once could reset the connection before the peer has read the alert. If this fails, it is closed.
+            // Close gracefully, because an immediate close could reset the connection before the peer reads the alert.
+            // If `Connection` cannot be created, its initialiser closes the socket.
             last.send(records)
             last.finish(timeoutMilliseconds: 500)
         }
@@ -108,7 +112,7 @@ package final class TLSHandshake {
             switch socket.send(records, from: 0) {
             case .bytes(let count): records.removeFirst(count)
             case .wouldBlock: break
-            // The next read tells, and may find an alert before.
+            // Let the next read report the failure, because it may first find an alert with the peer's reason.
             case .failed: records = []
             }
         }
@@ -143,7 +147,7 @@ package final class TLSHandshake {
         timer = nil
     }
 
-    /// Lets go of everything but the socket.
+    /// Releases everything except the socket, and returns the completion if the handshake was still pending.
     private func release() -> ((Outcome) -> Void)? {
         if let watch { loop.remove(watch) }
         stopTimer()
@@ -160,18 +164,19 @@ extension TLSHandshake: ReadinessHandler {
             case .end: return peerLeft()
             case .byte(TLSEngine.firstByte):
                 if readiness.isBroken { return peerLeft() }
-                // The time until its turn is not the peer's fault.
+                // Time spent waiting for the scheduler must not count against the peer's timeout.
                 stopTimer()
             case .byte where allowsPlain:
                 release()?(.open(socket, nil))
                 return
             case .byte(let first):
-                // A connect request begins with 0. Who has sent a word would take the alert for its answer.
+                // Send the alert only for a connect request, which begins with 0. The sender of a four-letter word
+                // would mistake the alert for the reply.
                 if first == 0, alertsPlainClients { records = TLSEngine.alertToPlainClient }
                 return fail(TLSEngine.plainClient)
             }
         }
-        // A broken socket would be reported in every turn.
+        // Handle a broken socket immediately, because the poller would report it again in every turn.
         guard let pace, let watch, !readiness.isBroken else { return step() }
         loop.update(watch, to: [])
         pace(self)

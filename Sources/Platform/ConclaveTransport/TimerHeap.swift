@@ -6,7 +6,7 @@ package struct TimerToken: Hashable, Sendable {
     let generation: UInt32
 }
 
-/// Timers ordered by deadline, those of one deadline in the order they were made.
+/// A priority queue of timers ordered by deadline. Timers with equal deadlines keep the order in which they were added.
 ///
 /// A binary heap of slots, where each slot knows its place in the heap: adding, cancelling and firing cost O(log n),
 /// and a cancelled timer leaves nothing behind. Storage is reused; at most 2^31 timers.
@@ -15,7 +15,7 @@ package struct TimerHeap<Payload> {
         var generation: UInt32
         var deadline: Instant
         var sequence: UInt64
-        /// Where the heap has it, or -1 if the slot is free.
+        /// The slot's index in `heap`, or -1 if the slot is free.
         var place: Int
         var payload: Payload?
     }
@@ -27,7 +27,7 @@ package struct TimerHeap<Payload> {
 
     package var count: Int { heap.count }
 
-    /// How many slots there are: the most timers that ever waited at once.
+    /// The number of allocated slots, which is the most timers that were ever pending at once.
     package var slotCount: Int { slots.count }
 
     /// When the next timer is due.
@@ -54,7 +54,7 @@ package struct TimerHeap<Payload> {
         return TimerToken(slot: slot, generation: slots[index].generation)
     }
 
-    /// Takes a timer out; `nil` if it is not there any more.
+    /// Removes a timer and returns its payload, or `nil` if the timer has already fired or been cancelled.
     @discardableResult
     package mutating func cancel(_ token: TimerToken) -> Payload? {
         let index = Int(token.slot)
@@ -64,13 +64,12 @@ package struct TimerHeap<Payload> {
         return remove(at: slots[index].place)
     }
 
-    /// Takes out the next timer that is due.
+    /// Removes the earliest timer and returns its payload, if that timer is due.
     package mutating func popDue(now: Instant) -> Payload? {
         guard let first = heap.first, slots[Int(first)].deadline <= now else { return nil }
         return remove(at: 0)
     }
 
-    /// Takes all timers out.
     package mutating func removeAll() { while !heap.isEmpty { _ = remove(at: heap.count - 1) } }
 
     private mutating func remove(at place: Int) -> Payload? {

@@ -6,7 +6,8 @@ package struct WatchToken: Hashable, Sendable {
     let slot: UInt32
     let generation: UInt32
 
-    /// What the poller carries. The top bit stays clear: the poller keeps some keys for itself.
+    /// The token packed into a key for the poller. The top bit stays clear, because the poller reserves the highest
+    /// keys.
     var key: UInt64 { UInt64(generation) << 32 | UInt64(slot) }
 
     init(slot: UInt32, generation: UInt32) {
@@ -20,15 +21,15 @@ package struct WatchToken: Hashable, Sendable {
     }
 }
 
-/// Hears of a descriptor. Called on the loop only.
+/// Receives the events of a watched descriptor. It is called only on the event loop.
 package protocol ReadinessHandler: AnyObject {
-    /// The descriptor is ready. Level triggered: told again in every turn until the cause is gone.
+    /// Called when the descriptor is ready, and again in every turn for as long as it stays ready (level-triggered).
     func ready(_ readiness: Readiness)
-    /// The loop ends and has removed the watch: close the descriptor.
+    /// Called when the loop is shutting down and has removed the watch. The handler must close the descriptor.
     func abandoned()
 }
 
-/// The descriptors of one loop and who hears of them.
+/// The descriptors that one event loop watches, with their handlers.
 struct WatchRegistry {
     struct Entry {
         var descriptor: FileDescriptor

@@ -1,5 +1,5 @@
-// What Swift cannot see of the C library: functions that take variable arguments or hide behind feature macros, headers that
-// the C library's Swift module leaves out, and macros that Swift cannot import.
+// Wrappers for the parts of the C library that Swift cannot import: variadic functions, functions behind feature
+// macros, headers that the C library's Swift module leaves out, and complex macros.
 
 #ifndef CCONCLAVE_PLATFORM_H
 #define CCONCLAVE_PLATFORM_H
@@ -15,7 +15,7 @@
 #include <sys/prctl.h>
 #include <sys/timerfd.h>
 
-// Declared here because the headers show it only to those who define _GNU_SOURCE before the first include.
+// Declared here because the headers declare accept4 only if _GNU_SOURCE is defined before the first include.
 extern int accept4(int descriptor, struct sockaddr *address, socklen_t *length, int flags);
 
 /// accept4(2): the new descriptor is non-blocking and closed on exec.
@@ -25,13 +25,14 @@ static inline int conclave_accept(int descriptor, struct sockaddr *address, sock
 
 extern int fallocate(int descriptor, int mode, off_t offset, off_t length);
 
-/// fallocate(2) from the begin of a file. Unlike glibc's posix_fallocate(3) it writes nothing where it cannot reserve.
+/// Calls fallocate(2) from the start of a file. Unlike glibc's posix_fallocate(3), it does not fall back to writing
+/// zeros on a file system that cannot reserve space.
 static inline int conclave_reserve(int descriptor, int64_t bytes) { return fallocate(descriptor, 0, 0, (off_t)bytes); }
 
 /// epoll_create1(2), closed on exec.
 static inline int conclave_epoll_create(void) { return epoll_create1(EPOLL_CLOEXEC); }
 
-/// epoll_ctl(2) without a structure.
+/// Calls epoll_ctl(2), building the `epoll_event` from plain arguments.
 static inline int conclave_epoll_control(int poller, int operation, int descriptor, uint32_t events, uint64_t data) {
     struct epoll_event event = {.events = events, .data = {.u64 = data}};
     return epoll_ctl(poller, operation, descriptor, &event);
@@ -62,7 +63,8 @@ static inline int conclave_timerfd_arm(int descriptor, int64_t nanoseconds) {
 /// prctl(PR_SET_NAME): names the calling thread; longer names are cut at 15 bytes.
 static inline void conclave_name_thread(const char *name) { (void)prctl(PR_SET_NAME, (unsigned long)name, 0, 0, 0); }
 
-/// prctl(PR_SET_PDEATHSIG): the calling process gets a signal when the thread that started it ends; execve(2) keeps that.
+/// prctl(PR_SET_PDEATHSIG): the calling process gets a signal when the thread that started it ends. The setting
+/// survives execve(2).
 static inline int conclave_end_with_parent(int signal) { return prctl(PR_SET_PDEATHSIG, (unsigned long)signal, 0, 0, 0); }
 
 /// prctl(PR_SET_CHILD_SUBREAPER): descendants of the calling process whose parent ends become its children.
@@ -91,9 +93,9 @@ static inline void conclave_name_thread(const char *name) { (void)pthread_setnam
 #if defined(__GLIBC__)
 #include <malloc.h>
 
-/// mallopt(3): freed memory stays with the process up to this many bytes in each of its arenas, and what is asked for up to
-/// `largest` comes from there. By itself the allocator gives buffers of more than 128 KiB back each time, and the next one costs a
-/// page fault for each of its pages.
+/// Tunes the allocator with mallopt(3): each arena keeps up to `bytes` of freed memory, and allocations of up to
+/// `largest` bytes come from the arenas. By default, the allocator returns each freed buffer of more than 128 KiB to
+/// the kernel, so the next such buffer costs a page fault for every page.
 static inline void conclave_keep_freed_memory(int bytes, int largest) {
     (void)mallopt(M_TRIM_THRESHOLD, bytes);
     (void)mallopt(M_MMAP_THRESHOLD, largest);
@@ -111,12 +113,12 @@ static inline void conclave_keep_freed_memory(int bytes, int largest) {
 /// The path by which this program was started, as realpath(3) resolves it now; null if that fails. The caller frees it.
 char *conclave_copy_executable_path(void);
 
-/// The `argv` of `main`, which ends with a null pointer; null where the C library does not tell it (all but glibc).
+/// The null-terminated `argv` of `main`. Only glibc provides it; with other C libraries the result is null.
 char **conclave_arguments(void);
 
 extern char **environ;
 
-/// environ(7): the environment as the system keeps it; ends with a null pointer.
+/// The process's environment as a null-terminated array of `NAME=value` strings; see environ(7).
 static inline char **conclave_environment(void) { return environ; }
 
 /// ioctl(TIOCGWINSZ): the size of a terminal, 0 on success.

@@ -1,5 +1,5 @@
-// The functions of OpenSSL 1.1.1 and later that Conclave uses. They are looked up at run time, so that a build needs no headers
-// and a program without TLS needs no library.
+// The functions of OpenSSL 1.1.1 and later that Conclave uses. They are looked up at run time, so that a build needs no
+// headers and a program without TLS needs no library.
 #ifndef CCONCLAVE_TLS_H
 #define CCONCLAVE_TLS_H
 
@@ -137,7 +137,7 @@ typedef struct {
 #define CONCLAVE_TLS_FIELD(result, name, parameters) result(*name) parameters;
     CONCLAVE_TLS_FUNCTIONS(CONCLAVE_TLS_FIELD)
 #undef CONCLAVE_TLS_FIELD
-    /// Has another name before OpenSSL 3.
+    /// Before OpenSSL 3, this function is named SSL_get_peer_certificate.
     conclave_ref (*SSL_get1_peer_certificate)(conclave_ref);
     /// Null before OpenSSL 3.
     conclave_ref (*OSSL_PROVIDER_load)(conclave_ref, const char *);

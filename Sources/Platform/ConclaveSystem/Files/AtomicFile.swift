@@ -1,8 +1,9 @@
 import ConclaveLibC
 
-/// A file of the user's that other programs read at any time, also after a crash: they find the old content or the new.
+/// Replaces a user's file atomically. Other programs always read either the old or the new content, even after a crash.
 package enum AtomicFile {
-    /// Writes a file beside it, syncs that, and renames it. Follows links. Keeps the mode, and the owner as far as it may.
+    /// Writes a temporary file in the same directory, syncs it, and renames it to `name`. Follows symbolic links. Keeps
+    /// the old file's mode, and its owner and group where permitted.
     package static func write(_ bytes: [UInt8], to name: String) throws(SystemError) {
         let path = resolved(name)
         var old = stat()
@@ -11,7 +12,7 @@ package enum AtomicFile {
             throw SystemError(reason, errno: .invalid)
         }
         let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[...$0]) } ?? "./"
-        // Hidden, so that a program which reads every file of the folder passes it over.
+        // The name starts with a dot, so that programs that read every file in the directory skip it.
         let temporary = "\(folder).conclave-\(String(UInt64.random(in: .min ... .max), radix: 16))"
         let number = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, exists ? 0o600 : 0o666)
         guard number >= 0 else { throw SystemError("create a file in \(folder)") }
@@ -22,7 +23,7 @@ package enum AtomicFile {
         }
         try file.writeAll(bytes)
         if exists {
-            // Only root gives files away; others may keep the group.
+            // Only root can change a file's owner. Other users may still be able to keep the group.
             if fchown(number, old.st_uid, old.st_gid) != 0 { _ = fchown(number, .max, old.st_gid) }
             guard fchmod(number, old.st_mode & 0o777) == 0 else { throw SystemError("chmod") }
         }
@@ -30,14 +31,14 @@ package enum AtomicFile {
         guard rename(temporary, path) == 0 else { throw SystemError("rename") }
         let directory = open(folder, O_RDONLY | O_CLOEXEC)
         guard directory >= 0 else { return }
-        // Some file systems cannot sync a folder. The old content is what a crash leaves then.
+        // Some file systems cannot sync a directory. At worst, a crash then brings back the old content.
         _ = fsync(directory)
         FileDescriptor(rawValue: directory).close()
     }
 
     private static func obstacle(_ file: stat) -> String? {
         guard file.st_mode & S_IFMT == S_IFREG else { return "it is not a regular file" }
-        // `/dev/stdout` may lead to a log.
+        // A path such as `/dev/stdout` may resolve to this process's log file, which must not be replaced.
         let isOutput = [FileDescriptor.standardOutput, .standardError].contains { descriptor in
             var other = stat()
             return fstat(descriptor.rawValue, &other) == 0 && other.st_dev == file.st_dev && other.st_ino == file.st_ino

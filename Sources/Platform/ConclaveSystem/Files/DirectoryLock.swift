@@ -1,16 +1,16 @@
 import ConclaveCore
 import ConclaveLibC
 
-/// Keeps a second server away from a data directory: flock(2) on a file in it, which the system lets go when the
-/// process ends, however it ends.
+/// Keeps a second server out of a data directory, by holding flock(2) on a file in it. The system releases the lock
+/// when the process ends, even if it crashes.
 ///
-/// The file stays behind when the lock is gone; it holds the process id of its last owner, in digits. Do not delete it:
-/// two servers could then lock two files of the same name.
+/// While locked, the file contains the owner's process id in decimal. The file remains after the lock is released. Do
+/// not delete it: two servers could then lock two different files of the same name.
 package final class DirectoryLock: Sendable {
-    /// The name of the file.
+    /// The name of the lock file within the directory.
     package static let fileName = "conclave.lock"
 
-    /// Why there is no lock.
+    /// Why the lock could not be acquired.
     package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         /// Another process, or another server in this one, uses the directory. The process id is `nil` if it cannot be
         /// known.
@@ -42,17 +42,18 @@ package final class DirectoryLock: Sendable {
             guard error.errno == .wouldBlock else { throw .system(error) }
             throw .inUse(directory: directory, processID: owner)
         }
-        // The number is for people; the lock holds without it, for instance on a full disk.
+        // The process id is only for error messages. The lock works even if writing it fails, as on a full disk.
         _ = ftruncate(number, 0)
         var text = String(getpid()) + "\n"
         text.withUTF8 { _ = pwrite(number, $0.baseAddress, $0.count, 0) }
         self.file = file
     }
 
-    /// Lets go of the directory when the last reference is gone.
+    /// Releases the lock when the last reference is gone.
     deinit {
         _ = ftruncate(file.rawValue, 0)
-        // A program that is just being started shares the descriptor, and would keep the lock for a moment.
+        // Unlock explicitly: a child process that is just starting shares the descriptor, and would keep the lock until
+        // it calls exec.
         _ = flock(file.rawValue, LOCK_UN)
         file.close()
     }

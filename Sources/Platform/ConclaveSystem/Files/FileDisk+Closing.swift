@@ -2,13 +2,13 @@ import ConclaveCore
 import ConclaveLibC
 
 extension FileDisk {
-    /// Lets only its owner into a folder: chmod(2).
-    /// - Returns: `false` if the folder is somebody else's, or its file system has no permissions.
+    /// Sets a directory's mode to 0700, so that only its owner has access.
+    /// - Returns: `false` if another user owns the directory, or its file system has no permissions.
     package func closeToOthers(_ directory: String) -> Bool { chmod(directory, 0o700) == 0 }
 
-    /// Whether every user of the machine gets into a folder, and through all that are above it.
+    /// Whether every user of the machine may enter a directory and all of its ancestors.
     package func isOpenToOthers(_ directory: String) -> Bool {
-        // What cannot be looked at is not open.
+        // A path that cannot be resolved counts as inaccessible to other users.
         guard let path = try? resolvingLinks(directory) else { return false }
         let names = path.split(separator: "/")
         return names.indices.allSatisfy { last in

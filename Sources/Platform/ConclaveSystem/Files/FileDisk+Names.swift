@@ -1,9 +1,9 @@
 import ConclaveCore
 import ConclaveLibC
 
-/// Where files are, and who may read them.
+/// Path resolution and file permissions.
 extension FileDisk {
-    /// A path that means the same from every working directory; links in it stay.
+    /// Makes a path absolute by prefixing the working directory. Symbolic links are not resolved.
     package static func absolute(_ path: String) -> String {
         guard !path.hasPrefix("/") else { return path }
         let directory = HostFacts.current.workingDirectory
@@ -22,7 +22,7 @@ extension FileDisk {
         return String(cString: buffer)
     }
 
-    /// Lets the same users read and write a file as another: stat(2), chmod(2).
+    /// Gives the file at `other` the permission bits of the file at `path`.
     package func copyPermissions(of path: String, to other: String) throws(DiskError) {
         var status = stat()
         guard stat(path, &status) == 0 else { throw Self.failure("stat", path) }

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveLibC
 
-/// Whose files are, and who can write them.
+/// File ownership and write access.
 extension FileDisk {
     /// The user id of a file's owner: stat(2). `nil` if the file cannot be reached.
     package func owner(of path: String) -> UInt32? {
@@ -9,9 +9,10 @@ extension FileDisk {
         return stat(path, &status) == 0 ? UInt32(status.st_uid) : nil
     }
 
-    /// Gives a file that root has made to the owner and the group of its folder: fchown(2).
+    /// Changes the owner and group of a file created by root to those of its directory.
     ///
-    /// Nothing happens for other users, to links, or on a file system without owners. ``owner(of:)`` tells the result.
+    /// Does nothing if the process is not root, the file is a link, or the file system has no owners. Call
+    /// ``owner(of:)`` to check the result.
     package func giveToOwnerOfFolder(_ path: String) {
         guard geteuid() == 0, let slash = path.lastIndex(of: "/") else { return }
         let descriptor = openWithoutFollowing(path)
@@ -24,7 +25,7 @@ extension FileDisk {
         _ = fchown(descriptor, folder.st_uid, folder.st_gid)
     }
 
-    /// Why no file can be written in a folder, as far as that shows without trying: access(2), statvfs(3).
+    /// Returns the error that writing a file in a directory would give, judging only by its permissions and free space.
     package func obstacleToWriting(in directory: String) -> Errno? {
         guard access(directory, W_OK) == 0 else { return .current }
         var status = statvfs()

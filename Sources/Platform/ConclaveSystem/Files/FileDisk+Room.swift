@@ -2,9 +2,9 @@ import CConclavePlatform
 import ConclaveCore
 import ConclaveLibC
 
-/// How much more a folder can hold.
+/// Queries about free disk space.
 extension FileDisk {
-    /// Of the file system on which a folder lies: statvfs(3). `nil` if it does not tell.
+    /// Returns the free and total space of a directory's file system, or `nil` if statvfs(3) fails.
     package func space(in directory: String) -> (freeBytes: Int64, totalBytes: Int64)? {
         var status = statvfs()
         guard statvfs(directory, &status) == 0 else { return nil }
@@ -15,16 +15,16 @@ extension FileDisk {
         return (bytes(Int64(clamping: status.f_bavail)), bytes(Int64(clamping: status.f_blocks)))
     }
 
-    /// Whether a folder has room for so many more bytes.
+    /// Whether a directory has room for `bytes` more bytes.
     ///
-    /// Asked by reserving them in a file that is removed at once: only that counts quotas too. Where a file system cannot reserve,
-    /// what it says is free decides.
-    /// - Throws: if no file can be made there, also for want of a descriptor.
+    /// The check preallocates a temporary file of that size, which is the only way to take quotas into account. If the
+    /// file system cannot preallocate, its reported free space decides.
+    /// - Throws: if no file can be created there, including when the process is out of descriptors.
     package func hasRoom(for bytes: Int64, in directory: String) throws(DiskError) -> Bool {
-        // A file system that does not tell counts as one with room: the next step finds out.
+        // If the file system does not report its free space, the preallocation below decides.
         if let space = space(in: directory), space.freeBytes < bytes { return false }
         var disk = FileDisk()
-        // As storage names what it has not finished: the next start removes what a crash leaves.
+        // The name follows storage's pattern for unfinished files, so the next start removes the file after a crash.
         let path = directory + "/snapshot.room.tmp"
         if try disk.exists(path) { try disk.remove(path) }
         let file = try disk.create(path)
@@ -34,7 +34,7 @@ extension FileDisk {
         return result != .noSpace && result != .overQuota
     }
 
-    /// fallocate(2), F_PREALLOCATE on Darwin.
+    /// Preallocates space with fallocate(2), or F_PREALLOCATE on Darwin. Returns the error, if any.
     private static func reserve(_ bytes: Int64, in descriptor: FileDescriptor) -> Errno? {
         #if canImport(Darwin)
         var store = fstore_t(

@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveLibC
 import Synchronization
 
-/// The disk of this machine behind storage's seam.
+/// The implementation of `Disk` that uses the machine's real file system.
 ///
-/// Without state: the system keeps it. Every call blocks, and repeats what was interrupted.
+/// It has no mutable state. Every call blocks, and retries system calls that a signal interrupts.
 package struct FileDisk: Disk, Sendable {
     /// An open file; the path is for messages.
     package struct File: Sendable {
@@ -15,10 +15,10 @@ package struct FileDisk: Disk, Sendable {
     /// Skips a preallocation that would fail or take more than a quarter of the free space, because snapshots need
     /// that space too. Writes then use what is left, and fail when nothing is.
     package let reservesOnlyWithRoom: Bool
-    /// Nobody reads the files after a restart of the machine. On Darwin a sync then leaves the drive's cache alone, which is much
-    /// faster; elsewhere it changes nothing.
+    /// Whether the files need not survive a restart of the machine. On Darwin, a sync then does not flush the drive's
+    /// cache, which is much faster. On other systems this has no effect.
     package let isTemporary: Bool
-    /// Only their owner gets into the folders that it is asked to make. Missing ones above them are open as usual.
+    /// Whether a requested directory is created with mode 0700. Missing parent directories still get mode 0755.
     package let closesFolders: Bool
 
     package init(reservesOnlyWithRoom: Bool = false, isTemporary: Bool = false, closesFolders: Bool = false) {
@@ -29,7 +29,7 @@ package struct FileDisk: Disk, Sendable {
 
     // MARK: Folders
 
-    /// opendir(3), readdir(3)
+    /// Returns the sorted names in a directory, without `.` and `..`.
     package mutating func list(_ directory: String) throws(DiskError) -> [String] {
         guard let stream = opendir(directory) else { throw Self.error("opendir", directory) }
         defer { closedir(stream) }
@@ -50,7 +50,7 @@ package struct FileDisk: Disk, Sendable {
         return names.sorted()
     }
 
-    /// mkdir(2), from the top down
+    /// Creates a directory and any missing parents.
     package mutating func createDirectory(_ directory: String) throws(DiskError) {
         try createDirectory(directory, mode: closesFolders ? 0o700 : 0o755)
     }
@@ -72,7 +72,7 @@ package struct FileDisk: Disk, Sendable {
         }
     }
 
-    /// fsync(2) of the folder; fcntl(F_FULLFSYNC) on Darwin
+    /// Makes the directory's entries durable with fsync(2), or F_FULLFSYNC on Darwin.
     package mutating func synchronizeDirectory(_ directory: String) throws(DiskError) {
         let file = try openFile(directory, O_RDONLY | O_DIRECTORY)
         defer { close(file) }
@@ -97,7 +97,7 @@ package struct FileDisk: Disk, Sendable {
         return Int64(status.st_size)
     }
 
-    /// pread(2) until all is read or the file ends
+    /// Appends up to `count` bytes to `buffer`, and fewer only if the file ends. Returns the number of bytes read.
     package mutating func read(
         _ file: File, at offset: Int64, count: Int, into buffer: inout [UInt8]
     ) throws(DiskError) -> Int {
@@ -122,7 +122,7 @@ package struct FileDisk: Disk, Sendable {
         return buffer.count - before
     }
 
-    /// pwrite(2) until all is written
+    /// Calls pwrite(2) until all bytes are written.
     package mutating func write(_ file: File, _ bytes: Span<UInt8>, at offset: Int64) throws(DiskError) {
         var done = 0
         while done < bytes.count {
@@ -132,7 +132,7 @@ package struct FileDisk: Disk, Sendable {
             if result > 0 {
                 done += result
             } else if result == 0 {
-                // Does not happen to files; but if it did, going on would never end.
+                // A write to a file should never return 0. If it did, retrying would loop for ever.
                 throw Self.error("pwrite", file.path, EIO)
             } else if errno != EINTR {
                 throw Self.error("pwrite", file.path)
@@ -140,7 +140,8 @@ package struct FileDisk: Disk, Sendable {
         }
     }
 
-    /// posix_fallocate(3), fcntl(F_PREALLOCATE) on Darwin; zeros are written where the file system does not know how
+    /// Grows the file to `size` with posix_fallocate(3), or F_PREALLOCATE on Darwin. Writes zeros instead if the file
+    /// system cannot preallocate.
     package mutating func preallocate(_ file: File, size: Int64) throws(DiskError) {
         let old = try self.size(of: file)
         guard size > old else { return }
@@ -153,32 +154,33 @@ package struct FileDisk: Disk, Sendable {
             }
         } catch {
             guard reservesOnlyWithRoom, error.reason == .full else { throw error }
-            // Some of it may have been reserved.
+            // The failed call may have reserved part of the space, so give that part back.
             try truncate(file, to: old)
         }
     }
 
-    /// ftruncate(2)
     package mutating func truncate(_ file: File, to size: Int64) throws(DiskError) {
         while ftruncate(file.descriptor.rawValue, off_t(size)) != 0 {
             guard errno == EINTR else { throw Self.error("ftruncate", file.path) }
         }
     }
 
-    /// fdatasync(2), which includes the file's size; fcntl(F_FULLFSYNC) on Darwin, where fsync(2) leaves the drive's
-    /// cache alone
+    /// Makes the file's data and size durable with fdatasync(2). Darwin needs F_FULLFSYNC, because its fsync(2) does
+    /// not flush the drive's cache.
     package mutating func synchronize(_ file: File) throws(DiskError) {
         #if canImport(Darwin)
         try flush(file)
         #else
-        // An interrupted call has reported no failed write, so asking again loses none. Every other error is final.
+        // Retrying after EINTR is safe, because the interrupted call has not consumed a write error. Every other error
+        // is final.
         while fdatasync(file.descriptor.rawValue) != 0 {
             guard errno == EINTR else { throw Self.error("fdatasync", file.path) }
         }
         #endif
     }
 
-    /// Runs each sync but the first on a short-lived thread. That happens only when an epoch or a log file begins.
+    /// Syncs in parallel, with a short-lived thread for each sync but the first. Several syncs are needed at once only
+    /// when an epoch or a log file begins.
     package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
         let firstError = Mutex<DiskError?>(nil)
         let synchronizeOne: @Sendable (Int) -> Void = { [self] index in
@@ -207,17 +209,14 @@ package struct FileDisk: Disk, Sendable {
 
     // MARK: Names
 
-    /// rename(2)
     package mutating func rename(_ path: String, to newPath: String) throws(DiskError) {
         guard systemRename(path, newPath) == 0 else { throw Self.error("rename to \(newPath)", path) }
     }
 
-    /// unlink(2)
     package mutating func remove(_ path: String) throws(DiskError) {
         guard unlink(path) == 0 else { throw Self.error("unlink", path) }
     }
 
-    /// stat(2)
     package mutating func exists(_ path: String) throws(DiskError) -> Bool {
         var status = stat()
         if stat(path, &status) == 0 { return true }
@@ -225,7 +224,7 @@ package struct FileDisk: Disk, Sendable {
         return false
     }
 
-    // MARK: Parts
+    // MARK: Helpers
 
     private func openFile(_ path: String, _ flags: Int32) throws(DiskError) -> File {
         while true {
@@ -240,7 +239,7 @@ package struct FileDisk: Disk, Sendable {
         #if canImport(Darwin)
         while !isTemporary {
             if fcntl(file.descriptor.rawValue, F_FULLFSYNC) == 0 { return }
-            // Network file systems do not know the command.
+            // Network file systems do not support F_FULLFSYNC, so fall back to fsync.
             if errno == ENOTSUP || errno == EINVAL || errno == ENOTTY { break }
             guard errno == EINTR else { throw Self.error("fcntl(F_FULLFSYNC)", file.path) }
         }
@@ -302,7 +301,7 @@ private func systemOpen(_ path: String, _ flags: Int32, _ mode: mode_t) -> Int32
 private func systemRename(_ path: String, _ newPath: String) -> Int32 { rename(path, newPath) }
 
 extension StringProtocol {
-    /// Without the characters at the end that equal one.
+    /// Returns the string without any trailing repetitions of `character`.
     fileprivate func dropLast(while character: Character) -> SubSequence {
         var end = endIndex
         while end > startIndex, self[index(before: end)] == character { end = index(before: end) }

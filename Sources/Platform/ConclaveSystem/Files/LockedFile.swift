@@ -1,26 +1,26 @@
 import ConclaveLibC
 
-/// A small private file under flock(2), which the system lets go when the process ends, however it ends.
+/// A small private file locked with flock(2). The system releases the lock when the process ends, even if it crashes.
 ///
-/// Programs that the process starts do not inherit it. Whoever made it closes it, once. Every call blocks.
+/// Child processes do not inherit the file. Its creator must call ``close()`` exactly once. Every call blocks.
 package struct LockedFile: Sendable {
-    /// Why there is no lock.
+    /// Why the lock could not be acquired.
     package enum Failure: Error, Equatable, Sendable {
-        /// Another process has it, or another part of this one.
+        /// Another process, or another part of this process, holds the lock.
         case inUse
         /// A symbolic link, not a regular file, or a file of another user.
         case notOwn
         case system(SystemError)
     }
 
-    /// With ``inode``: what no other file has while this one is open, until the system starts anew.
+    /// Together with ``inode``, identifies the file uniquely while it is open. The pair is not valid across a reboot.
     package let device: UInt64
     package let inode: UInt64
-    /// Whether other users could write to it when it was opened.
+    /// Whether other users had permission to write to the file when it was opened.
     package let wasWritableByOthers: Bool
     private let file: FileDescriptor
 
-    /// What tells this run of the kernel from all others, of any machine; `nil` if the system does not tell.
+    /// An identifier that is unique to this boot of this machine, or `nil` if the system does not provide one.
     package static var bootID: [UInt8]? {
         #if canImport(Darwin)
         var bytes = [UInt8](repeating: 0, count: 64)
@@ -28,7 +28,7 @@ package struct LockedFile: Sendable {
         guard sysctlbyname("kern.bootsessionuuid", &bytes, &size, nil, 0) == 0, size > 1 else { return nil }
         return Array(bytes.prefix(size))
         #else
-        // Fails without /proc.
+        // The read fails if /proc is not mounted.
         let bytes = try? PrivateFile.read("/proc/sys/kernel/random/boot_id", limitBytes: 64)
         return bytes?.isEmpty == false ? bytes : nil
         #endif
@@ -60,7 +60,7 @@ package struct LockedFile: Sendable {
         guard fchmod(file.rawValue, 0o600) == 0 else { throw SystemError("fchmod") }
     }
 
-    /// The beginning of the file.
+    /// Returns up to `limitBytes` bytes from the start of the file.
     package func read(limitBytes: Int) throws(SystemError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: limitBytes)
         let count = pread(file.rawValue, &bytes, limitBytes, 0)
@@ -68,16 +68,17 @@ package struct LockedFile: Sendable {
         return Array(bytes.prefix(count))
     }
 
-    /// Replaces the content in place, without a sync. After an error it may be a part of the new content.
+    /// Replaces the content in place, without a sync. After an error, the file may hold only part of the new content.
     package func replace(with bytes: [UInt8]) throws(SystemError) {
         guard ftruncate(file.rawValue, 0) == 0 else { throw SystemError("ftruncate") }
         guard lseek(file.rawValue, 0, SEEK_SET) == 0 else { throw SystemError("lseek") }
         try file.writeAll(bytes)
     }
 
-    /// Lets go of the lock. The file stays.
+    /// Releases the lock and closes the file without deleting it.
     package func close() {
-        // A program that is just being started shares the descriptor, and would keep the lock for a moment.
+        // Unlock explicitly: a child process that is just starting shares the descriptor, and would keep the lock until
+        // it calls exec.
         _ = flock(file.rawValue, LOCK_UN)
         file.close()
     }

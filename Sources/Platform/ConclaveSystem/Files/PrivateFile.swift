@@ -1,18 +1,19 @@
 import ConclaveLibC
 
-/// Small files that are their owner's affair: keys, passwords, the audit log. Every call blocks and follows links.
+/// Reads and writes confidential files: keys, passwords and the audit log. Every call blocks and follows symbolic
+/// links.
 package enum PrivateFile {
-    /// What changes when a file is written or replaced.
+    /// File metadata that changes whenever the file is written or replaced.
     package struct Stamp: Equatable, Sendable {
         package let sizeBytes: Int64
-        /// Whether users beyond its owner and its group may read it.
+        /// Whether users other than the file's owner and group may read the file.
         package let isPublic: Bool
         let inode: UInt64
         package let changedSeconds: Int
         let changedNanoseconds: Int
     }
 
-    /// stat(2); `nil` if the file cannot be reached.
+    /// Returns the file's current metadata, or `nil` if stat(2) fails.
     package static func stamp(_ path: String) -> Stamp? {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
@@ -26,13 +27,13 @@ package enum PrivateFile {
             changedSeconds: changed.tv_sec, changedNanoseconds: changed.tv_nsec)
     }
 
-    /// stat(2); `nil` unless it is a regular file.
+    /// Returns the size in bytes, or `nil` unless the path is a regular file.
     package static func fileSize(_ path: String) -> Int64? {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? Int64(status.st_size) : nil
     }
 
-    /// The whole file; an error if it is longer than the limit.
+    /// Reads the whole file. Throws if the file is longer than `limitBytes`.
     package static func read(_ path: String, limitBytes: Int) throws(SystemError) -> [UInt8] {
         let file = try descriptor(path, O_RDONLY)
         defer { file.close() }
@@ -48,7 +49,7 @@ package enum PrivateFile {
         throw SystemError("\(path) has more than \(limitBytes) bytes", errno: Errno(rawValue: EFBIG))
     }
 
-    /// Writes a file, or replaces it in one step: nobody reads half of it, and it never has another mode.
+    /// Creates or replaces a file atomically, so that readers never see partial content or a different mode.
     package static func write(_ text: String, to path: String, mode: UInt16 = 0o600) throws(SystemError) {
         let temporary = "\(path).\(getpid()).new"
         let file = try descriptor(temporary, O_WRONLY | O_CREAT | O_EXCL, mode: mode_t(mode))
@@ -60,7 +61,7 @@ package enum PrivateFile {
         guard rename(temporary, path) == 0 else { throw SystemError(path) }
     }
 
-    /// Opens a file for writing at its end; a new one can be read by its owner only.
+    /// Opens a file for appending. If the file is created, only its owner can read it.
     package static func append(to path: String) throws(SystemError) -> FileDescriptor {
         try descriptor(path, O_WRONLY | O_CREAT | O_APPEND)
     }

@@ -1,10 +1,10 @@
 import ConclaveLibC
 
-/// A fresh folder that nobody else uses: mkdtemp(3).
+/// A new directory with a unique name, created by mkdtemp(3).
 package struct TemporaryDirectory: Sendable {
     package let path: String
 
-    /// Makes it below `TMPDIR`, or below `/tmp`.
+    /// Creates the directory in `TMPDIR`, or in `/tmp` if that variable is not set.
     package init(prefix: String) throws(SystemError) {
         let base = HostFacts.environment("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
         var template = Array((base + "/" + prefix + "-XXXXXX").utf8CString)
@@ -12,7 +12,7 @@ package struct TemporaryDirectory: Sendable {
         path = String(decoding: template.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// Removes it with what is in it; what cannot be removed stays. Links are removed, not followed.
+    /// Removes the directory and its contents, ignoring errors. Symbolic links are removed, not followed.
     package func remove() { Self.removeTree(path) }
 
     private static func removeTree(_ path: String) {

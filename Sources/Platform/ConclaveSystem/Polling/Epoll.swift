@@ -3,16 +3,16 @@ import CConclavePlatform
 import ConclaveCore
 import ConclaveLibC
 
-/// Linux: epoll(7), level triggered, with a timerfd(2) for deadlines.
+/// The poller for Linux: level-triggered epoll(7), with a timerfd(2) for deadlines.
 ///
-/// The time-out of epoll_wait(2) does not advance while the machine is suspended; a timer descriptor on CLOCK_BOOTTIME does
-/// not, so a deadline that passed during a suspend is noticed at once afterwards. The timer is only set again when a
-/// deadline lies before the one it is set for, or when that has passed: most turns make no call for it.
+/// The timeout of epoll_wait(2) stops while the machine is suspended, but a timer on CLOCK_BOOTTIME keeps counting. A
+/// deadline that passes during a suspend is therefore noticed immediately on resume. The timer is re-armed only after
+/// it has fired or for an earlier deadline, so most waits need no extra system call.
 package struct Epoll: Poller, ~Copyable {
     private let poller: FileDescriptor
     private let timer: FileDescriptor
     package let waker: EventWakeup
-    /// What the timer is set for.
+    /// The deadline for which the timer is armed.
     private var armed = Instant.distantFuture
     private let events: UnsafeMutablePointer<epoll_event>
     package private(set) var eventCount = 0
@@ -28,8 +28,9 @@ package struct Epoll: Poller, ~Copyable {
             let timer = try Self.checked(conclave_timerfd(), "timerfd_create", &opened)
             let waker = try EventWakeup()
             opened.append(waker.descriptor)
-            // Edge triggered, so that neither has to be read: the timer again after each time it is set, the eventfd
-            // after each write to it. Its counter would overflow after 2^64 - 1 signals.
+            // The timer and the eventfd are edge-triggered, so neither has to be read. The timer reports an event each
+            // time it expires, and the eventfd after each write. The eventfd's counter would overflow only after 2^64 -
+            // 1 writes.
             let events = conclave_epoll_in | conclave_epoll_et
             try Self.control(poller, conclave_epoll_add, timer, events, Self.timerKey)
             try Self.control(poller, conclave_epoll_add, waker.descriptor, events, Self.wakeKey)
@@ -63,7 +64,7 @@ package struct Epoll: Poller, ~Copyable {
     }
 
     package mutating func remove(_ descriptor: FileDescriptor, interest: Interest) {
-        // Fails only if the descriptor is not there, which is what is wanted.
+        // The call fails only if the descriptor is not registered, which is the desired state anyway.
         _ = conclave_epoll_control(poller.rawValue, conclave_epoll_delete, descriptor.rawValue, 0, 0)
     }
 
@@ -89,7 +90,7 @@ package struct Epoll: Poller, ~Copyable {
         dropOwnEvents()
     }
 
-    /// Takes the timer and the wake-up out of the list.
+    /// Removes the events of the timer and the waker from the list that callers see.
     private mutating func dropOwnEvents() {
         var index = 0
         while index < eventCount {

@@ -20,11 +20,11 @@ package struct EventWakeup: Sendable {
     /// Becomes readable after ``signal()``.
     package var descriptor: FileDescriptor { readEnd }
 
-    /// Makes the descriptor readable. Any thread, any number of times; many signals are one. No allocation, one system
-    /// call.
+    /// Makes the descriptor readable. Any thread may call this, and repeated signals are merged. It makes one system
+    /// call and does not allocate.
     package func signal() {
         var one: UInt64 = 1
-        // It fails only when the counter or pipe is full, and then it is readable already.
+        // The write fails only if the counter or pipe is full, and then the descriptor is already readable.
         _ = withUnsafeBytes(of: &one) { writeEnd.write($0) }
     }
 

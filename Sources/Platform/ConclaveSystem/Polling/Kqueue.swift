@@ -2,13 +2,13 @@
 import ConclaveCore
 import ConclaveLibC
 
-/// Darwin: kqueue(2), level triggered, with one filter for each direction.
+/// The poller for Darwin: level-triggered kqueue(2), with one filter for reading and one for writing.
 ///
-/// kqueue tells of errors only through a filter. So a descriptor without an interest keeps a read filter that is edge triggered,
-/// of whose events only errors are passed on.
+/// kqueue reports errors only through a filter. A descriptor with an empty interest therefore keeps an edge-triggered
+/// read filter, and only the errors from that filter are passed on.
 ///
-/// The time-out of kevent(2) does not advance while the machine is suspended; so no wait is longer than a second, and a
-/// deadline that passed during a suspend is noticed within that time afterwards.
+/// The timeout of kevent(2) stops while the machine is suspended. Each wait is therefore limited to one second, so that
+/// a deadline that passes during a suspend is noticed within a second of resuming.
 package struct Kqueue: Poller, ~Copyable {
     private let queue: FileDescriptor
     package let waker: EventWakeup
@@ -52,16 +52,16 @@ package struct Kqueue: Poller, ~Copyable {
     }
 
     package mutating func remove(_ descriptor: FileDescriptor, interest: Interest) {
-        // Fails only if the filter is not there, which is what is wanted.
+        // The call fails only if the filter is not registered, which is the desired state anyway.
         try? replaceFilters(of: descriptor, key: 0, from: interest, to: nil)
     }
 
-    /// `nil` stands for a descriptor that is not watched at all.
+    /// Changes a descriptor's filters from one interest to another. An interest of `nil` means not registered at all.
     private func replaceFilters(
         of descriptor: FileDescriptor, key: UInt64, from old: Interest?, to new: Interest?
     ) throws(SystemError) {
         let reading = Int16(EVFILT_READ)
-        // A filter stays edge triggered until it is deleted.
+        // EV_ADD cannot make an edge-triggered filter level-triggered again, so the filter must be deleted first.
         if old?.isEmpty == true { try Self.change(queue, descriptor, reading, UInt16(EV_DELETE), key) }
         for (part, filter) in [(Interest.readable, reading), (.writable, Int16(EVFILT_WRITE))] {
             if new?.contains(part) == true {
@@ -118,7 +118,8 @@ package struct Kqueue: Poller, ~Copyable {
     private static func key(of event: kevent) -> UInt64 { UInt64(UInt(bitPattern: event.udata)) }
 
     private static func readiness(of event: kevent) -> Readiness {
-        // EV_EOF alone comes with the last bytes, and the reader finds the end by reading. `fflags` is the socket's error.
+        // EV_EOF alone is an orderly end, which the reader discovers by reading. The socket is broken only if `fflags`
+        // also holds an error.
         let failure: Readiness = event.flags & UInt16(EV_EOF) != 0 && event.fflags != 0 ? .broken : []
         guard event.flags & UInt16(EV_CLEAR) == 0 else { return failure }
         return failure.union(event.filter == Int16(EVFILT_WRITE) ? .writable : .readable)

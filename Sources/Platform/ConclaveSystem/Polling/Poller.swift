@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What somebody wants to hear of a descriptor. Errors are told always.
+/// The events that a caller wants reported for a descriptor. Errors are always reported.
 package struct Interest: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
 
@@ -11,10 +11,10 @@ package struct Interest: OptionSet, Hashable, Sendable {
     @inlinable package static var writable: Interest { Interest(rawValue: 2) }
 }
 
-/// What a descriptor has to say.
+/// The events that have occurred on a descriptor.
 ///
-/// `isWritable` and its like are bit tests, because the generic algebra of option sets is not specialised across
-/// modules.
+/// `isWritable` and the similar properties test bits directly, because the generic `OptionSet` operations are not
+/// specialised across modules.
 package struct Readiness: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
 
@@ -24,8 +24,8 @@ package struct Readiness: OptionSet, Hashable, Sendable {
     /// Bytes, a new connection or the end of the stream are waiting.
     @inlinable package static var readable: Readiness { Readiness(rawValue: 1) }
     @inlinable package static var writable: Readiness { Readiness(rawValue: 2) }
-    /// An error waits at the descriptor, or, on Linux, both directions are shut. Comes whatever the interest was: at least
-    /// once, and on Linux again and again until the descriptor is removed.
+    /// The descriptor has a pending error or, on Linux, is shut down in both directions. This is reported at least once
+    /// regardless of the interest. Linux repeats it until the descriptor is removed.
     @inlinable package static var broken: Readiness { Readiness(rawValue: 4) }
 
     @inlinable package var isReadable: Bool { rawValue & 1 != 0 }
@@ -33,9 +33,9 @@ package struct Readiness: OptionSet, Hashable, Sendable {
     @inlinable package var isBroken: Bool { rawValue & 4 != 0 }
 }
 
-/// One thing that ``Poller/wait(until:)`` found.
+/// One event found by ``Poller/wait(until:)``.
 package struct PollEvent: Equatable, Sendable {
-    /// What the descriptor was added with.
+    /// The key with which the descriptor was registered.
     package let key: UInt64
     package let readiness: Readiness
 
@@ -45,17 +45,18 @@ package struct PollEvent: Equatable, Sendable {
     }
 }
 
-/// The system's way to wait for many descriptors at once, level triggered. Used by one thread, except ``wake()``.
+/// Waits for many descriptors at once, level-triggered. Only one thread may use a poller, except for its ``waker``.
 package protocol Poller: ~Copyable {
     init() throws(SystemError)
     mutating func add(_ descriptor: FileDescriptor, key: UInt64, interest: Interest) throws(SystemError)
     mutating func update(
         _ descriptor: FileDescriptor, key: UInt64, from old: Interest, to interest: Interest
     ) throws(SystemError)
-    /// Must come before the descriptor is closed.
+    /// Unregisters a descriptor. Call this before closing the descriptor.
     mutating func remove(_ descriptor: FileDescriptor, interest: Interest)
-    /// Waits until something is ready, somebody uses the ``waker`` or the moment has come (on the clock that counts
-    /// suspend); does not wait at all for a moment in the past. May return early and without events.
+    /// Waits until a descriptor is ready, the ``waker`` is signalled, or the deadline passes. The deadline's clock
+    /// keeps counting during a suspend. Does not block if the deadline is in the past. May return early and without
+    /// events.
     mutating func wait(until deadline: Instant) throws(SystemError)
     /// How many events the last wait found; at most ``maximumEvents``.
     var eventCount: Int { get }

@@ -7,18 +7,20 @@ package enum ExitStatus: Equatable, Sendable {
     case signalled(Signal)
 }
 
-/// A child process: posix_spawnp(3), started and waited for by a thread of its own, so that a child that asks to be
-/// ended with its parent (``ParentProcess/endWithIt(by:)``, which means the thread) lives as long as this process.
+/// A child process that a dedicated thread starts and waits for.
 ///
-/// It inherits standard input, output and error and the working directory, and no other descriptor that Conclave
-/// opened; for signals see ``Spawn``.
+/// Linux sends the parent-death signal (``ParentProcess/endWithIt(by:)``) when the starting thread ends, so that thread
+/// must live as long as the child.
+///
+/// The child inherits standard input, output and error and the working directory, but no descriptor that Conclave
+/// opened. ``Spawn`` describes its signal settings.
 package final class ChildProcess: Sendable {
     private struct State {
         var status: ExitStatus?
         var waiters: [CheckedContinuation<ExitStatus, Never>] = []
     }
 
-    /// What the thread and everybody else share.
+    /// The state that the waiting thread shares with the users of this object.
     private final class Outcome: Sendable {
         let state = Mutex(State())
     }
@@ -30,12 +32,13 @@ package final class ChildProcess: Sendable {
 
     /// Starts a program, searched in PATH unless its name has a slash.
     ///
-    /// - Parameter arguments: the program first, never empty.
-    /// - Parameter environment: added to this process's own, replacing what bears the same name; `nil` removes.
-    /// - Parameter ownGroup: makes a process group, so that ``signal(_:)`` reaches what the child starts in turn. Not
-    ///   for programs that read from a terminal: the system stops a background group that does.
-    /// - Parameter output: where its standard output and error go instead; its standard input is empty then. Stays the
-    ///   caller's to close.
+    /// - Parameter arguments: the program followed by its arguments. Must not be empty.
+    /// - Parameter environment: variables to add to or replace in this process's environment; `nil` removes a variable.
+    /// - Parameter ownGroup: gives the child a new process group, so that ``signal(_:)`` also reaches its descendants.
+    ///   Do not use this for programs that read from a terminal, because the system stops a background group that
+    ///   reads.
+    /// - Parameter output: receives the child's standard output and error; standard input is then /dev/null. The caller
+    ///   must still close this descriptor.
     package init(
         _ arguments: [String], environment: [String: String?] = [:], ownGroup: Bool = false,
         output: FileDescriptor? = nil
@@ -57,15 +60,15 @@ package final class ChildProcess: Sendable {
             started.send(result)
             if case .success(let processID) = result { Self.reap(processID, outcome) }
         }
-        // Starting takes about a millisecond.
+        // Blocking here is acceptable, because starting a process takes about a millisecond.
         guard let result = started.receive().first else { preconditionFailure("the queue was closed by nobody") }
         processID = try result.get()
     }
 
-    /// How it ended, or `nil` while it runs.
+    /// The child's exit status, or `nil` while it runs.
     package var status: ExitStatus? { outcome.state.withLock { $0.status } }
 
-    /// Waits until it ends. Not cut short by cancellation: a caller that wants that sends a signal.
+    /// Waits until the child has ended, ignoring cancellation. To end the wait sooner, send the child a signal.
     package func wait() async -> ExitStatus {
         await withCheckedContinuation { waiter in
             let status = outcome.state.withLock { state in
@@ -76,10 +79,11 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    /// kill(2), to the group if it has its own. `false` if it has ended: its number is never used for another process.
+    /// Sends a signal to the child, or to its process group if it leads one. Returns `false` if the child has ended, so
+    /// a process that has reused the id is never signalled.
     @discardableResult
     package func signal(_ signal: Signal) -> Bool {
-        // Under the lock the process is not yet reaped, so its number is still its own.
+        // The child is reaped only under this lock, so its process id cannot be reused while the signal is sent.
         outcome.state.withLock { state in
             guard state.status == nil else { return false }
             return Signals.send(signal, to: hasOwnGroup ? -processID : processID)
@@ -88,7 +92,7 @@ package final class ChildProcess: Sendable {
 
     private static func reap(_ processID: Int32, _ outcome: Outcome) {
         var info = siginfo_t()
-        // Waits and leaves the process as it is, so that its number stays taken until the lock is held.
+        // Wait without reaping the child, so that its process id stays reserved until the lock is held.
         while waitid(P_PID, id_t(processID), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
         let (status, waiters) = outcome.state.withLock { state in
             var number: Int32 = 0
@@ -102,7 +106,7 @@ package final class ChildProcess: Sendable {
         for waiter in waiters { waiter.resume(returning: status) }
     }
 
-    /// WIFEXITED and its relatives: the low seven bits are the signal, the next byte the code.
+    /// Decodes a wait status as the C macros do: the low seven bits are the signal, and the next byte is the exit code.
     private static func decode(_ number: Int32) -> ExitStatus {
         let signal = number & 0x7F
         return signal == 0 ? .exited(code: (number >> 8) & 0xFF) : .signalled(Signal(rawValue: signal))

@@ -1,14 +1,14 @@
 import CConclavePlatform
 
-/// What becomes of memory that this process frees, where the C library lets itself be told.
+/// Controls how much freed memory the allocator keeps. This has an effect only with glibc.
 package enum FreedMemory {
     private static let keptBytes: Int32 = 16 << 20
     private static let largestBuffer: Int32 = 4 << 20
 
-    /// Keeps some megabytes for the next large buffers: for processes that are servers and nothing else.
+    /// Makes the allocator keep some megabytes of freed memory for reuse. Call this only in dedicated server processes.
     ///
-    /// A server with many large answers spends half of its time on page faults otherwise. What the environment says
-    /// (`MALLOC_TRIM_THRESHOLD_`, `MALLOC_MMAP_THRESHOLD_`) stands.
+    /// Otherwise a server that sends many large replies spends half of its time on page faults. Does nothing if the
+    /// environment sets `MALLOC_TRIM_THRESHOLD_` or `MALLOC_MMAP_THRESHOLD_`.
     package static func keepSome() {
         let environment = ProcessEnvironment.all
         guard environment["MALLOC_TRIM_THRESHOLD_"] == nil, environment["MALLOC_MMAP_THRESHOLD_"] == nil else { return }

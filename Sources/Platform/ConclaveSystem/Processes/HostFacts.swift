@@ -1,6 +1,6 @@
 import ConclaveLibC
 
-/// What machine and user this process runs on and as: uname(3), getenv(3), getcwd(3), sysconf(3).
+/// Facts about the machine and the user of this process, from uname(3), getenv(3), getcwd(3) and sysconf(3).
 package struct HostFacts: Sendable {
     package var hostName: String
     package var operatingSystem: String
@@ -34,7 +34,7 @@ package struct HostFacts: Sendable {
         getenv(name).map { String(cString: $0) }
     }
 
-    /// The name and the home of the user that the process runs as: getpwuid_r(3). It may ask a directory service.
+    /// Returns the name and home directory of the process's user. getpwuid_r(3) may have to query a directory service.
     package static func account() -> (name: String, home: String)? {
         var (entry, found) = (passwd(), UnsafeMutablePointer<passwd>?.none)
         return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16_384) { room in
@@ -51,7 +51,7 @@ package struct HostFacts: Sendable {
         return String(cString: buffer)
     }
 
-    /// The characters before the terminating zero of a fixed array of C.
+    /// Decodes a fixed-size C character array up to its terminating zero.
     private static func text<Field>(_ field: inout Field) -> String {
         withUnsafeBytes(of: &field) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
     }

@@ -3,19 +3,19 @@ import ConclaveLibC
 
 /// The process that started this one.
 package enum ParentProcess {
-    /// getppid(2). Another process takes its place when it dies.
+    /// The parent's process id. It changes when the parent dies and another process adopts this one.
     package static var id: Int32 { getppid() }
 
-    /// prctl(PR_SET_PDEATHSIG): this process gets a signal when the thread that started it ends, also after execve(2),
-    /// except for programs that change their user. Linux only; elsewhere nothing happens.
+    /// Asks Linux to send this process a signal when the thread that started it ends (PR_SET_PDEATHSIG). The setting
+    /// survives execve(2), unless the new program changes its user. Does nothing on other systems.
     package static func endWithIt(by signal: Signal) {
         #if os(Linux)
         _ = conclave_end_with_parent(signal.rawValue)
         #endif
     }
 
-    /// prctl(PR_SET_CHILD_SUBREAPER): makes this process the parent of its descendants whose own parents end. `false`
-    /// where there is no such thing: everywhere but on Linux they become children of the first process.
+    /// Makes this process the new parent of its orphaned descendants (PR_SET_CHILD_SUBREAPER). Returns `false` on
+    /// systems other than Linux, where orphans always become children of process 1.
     @discardableResult
     package static func adoptOrphans() -> Bool {
         #if os(Linux)

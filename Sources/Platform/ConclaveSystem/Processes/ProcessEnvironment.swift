@@ -1,9 +1,9 @@
 import CConclavePlatform
 import ConclaveLibC
 
-/// What this process was given when it was started.
+/// The arguments, environment variables and identity of this process.
 package enum ProcessEnvironment {
-    /// The variables of the environment. Bytes that are no UTF-8 are replaced; what is handed on should be
+    /// The environment variables, with invalid UTF-8 replaced. To pass them to a child process unchanged, use
     /// ``entries(of:)``.
     package static var all: [String: String] {
         var variables: [String: String] = [:]
@@ -14,11 +14,12 @@ package enum ProcessEnvironment {
         return variables
     }
 
-    /// Variables as a new process gets them, `NAME=value`: those that have this process's own value byte by byte.
+    /// Encodes variables as `NAME=value` for a new process. A variable that is unchanged from this process's
+    /// environment keeps its original bytes, even if they are not valid UTF-8.
     package static func entries(of variables: [String: String]) -> [[UInt8]] {
         var left = variables
         var entries = raw.filter { entry in
-            // Swift calls texts equal that differ in their bytes.
+            // Compare bytes, because `==` treats differently normalised Unicode strings as equal.
             guard let (name, value) = divide(entry), left[name]?.utf8.elementsEqual(value.utf8) == true else {
                 return false
             }
@@ -32,7 +33,8 @@ package enum ProcessEnvironment {
     /// The command line, the program's name first; empty if it cannot be found.
     package static var arguments: [String] { rawArguments.map { String(decoding: $0, as: UTF8.self) } }
 
-    /// The end of this process's command line byte by byte, if it reads like these words; else the words.
+    /// Returns the original bytes of `words` if they are the last arguments of this process, and otherwise their UTF-8.
+    /// This preserves arguments that are not valid UTF-8.
     package static func words(_ words: [String]) -> [[UInt8]] {
         guard arguments.dropFirst().suffix(words.count).elementsEqual(words) else {
             return words.map { Array($0.utf8) }
@@ -40,7 +42,7 @@ package enum ProcessEnvironment {
         return rawArguments.suffix(words.count)
     }
 
-    /// The command line byte by byte.
+    /// The command-line arguments as undecoded bytes.
     package static var rawArguments: [[UInt8]] {
         // On Linux, Swift's runtime finds no arguments without `/proc`.
         list(CommandLine.argc > 0 ? CommandLine.unsafeArgv : conclave_arguments())
@@ -48,7 +50,7 @@ package enum ProcessEnvironment {
 
     private static var raw: [[UInt8]] { list(conclave_environment()) }
 
-    /// Texts of C, up to a null pointer.
+    /// Copies a null-terminated array of C strings.
     private static func list(_ first: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?) -> [[UInt8]] {
         var entries: [[UInt8]] = []
         var next = first
@@ -70,10 +72,10 @@ package enum ProcessEnvironment {
         )
     }
 
-    /// The path of this program; `nil` where the system does not tell.
+    /// The path of the running executable, or `nil` if it cannot be determined.
     package static var executable: String? {
         #if os(Linux)
-        // The kernel keeps this link right even when the file is renamed; it is resolved when it is used.
+        // The kernel keeps this link valid even if the file is renamed, so return it unresolved.
         if access("/proc/self/exe", F_OK) == 0 { return "/proc/self/exe" }
         #endif
         guard let path = conclave_copy_executable_path() else { return nil }
@@ -81,7 +83,7 @@ package enum ProcessEnvironment {
         return String(cString: path)
     }
 
-    /// The name of this machine, for identities.
+    /// The host name of this machine, or `localhost` if it cannot be read.
     package static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }

@@ -1,7 +1,7 @@
 import CConclavePlatform
 import ConclaveLibC
 
-/// What the system says of this process, for admin words. A number is `nil` where the platform gives none.
+/// The resource usage of this process, for the admin commands. A value is `nil` if the platform does not report it.
 package struct ProcessStatistics: Equatable, Sendable {
     package var openDescriptors: Int?
     package var maximumDescriptors: Int?
@@ -9,7 +9,7 @@ package struct ProcessStatistics: Equatable, Sendable {
     /// CPU time that all threads have used, in microseconds: getrusage(2).
     package var processorMicroseconds: Int64
 
-    /// Asks now. Cost: the number of open descriptors.
+    /// Measures the current usage. The cost is linear in the number of open descriptors.
     package static func current() -> ProcessStatistics {
         var usage = rusage()
         #if canImport(Glibc)
@@ -25,7 +25,7 @@ package struct ProcessStatistics: Equatable, Sendable {
             residentBytes: residentBytes(), processorMicroseconds: microseconds)
     }
 
-    /// getrlimit(RLIMIT_NOFILE)
+    /// Returns the soft and hard limits on open descriptors (RLIMIT_NOFILE).
     package static func descriptorLimits() -> (soft: Int, hard: Int)? {
         var limits = rlimit()
         #if canImport(Glibc)
@@ -36,7 +36,7 @@ package struct ProcessStatistics: Equatable, Sendable {
         return (Int(clamping: limits.rlim_cur), Int(clamping: limits.rlim_max))
     }
 
-    /// setrlimit(RLIMIT_NOFILE): raises the number of descriptors as far as the system allows. Servers do so at their start.
+    /// Raises the soft limit on open descriptors as far as the system allows. Servers call this when they start.
     /// - Returns: the limit afterwards.
     @discardableResult
     package static func raiseDescriptorLimit() -> Int? {
@@ -45,7 +45,8 @@ package struct ProcessStatistics: Equatable, Sendable {
         return wanted > limits.soft && setDescriptorLimits(soft: wanted, hard: limits.hard) ? wanted : limits.soft
     }
 
-    /// Never less than `soft`: a program that embeds a server may have asked for more.
+    /// Computes the new soft limit. The result is never below `soft`, because a program that embeds a server may
+    /// already have raised the limit further.
     package static func raisedLimit(soft: Int, hard: Int, ceiling: Int) -> Int { max(soft, min(hard, ceiling)) }
 
     /// Darwin's hard limit is usually infinite, and `kern.maxfilesperproc` is the real one.
@@ -77,24 +78,27 @@ package struct ProcessStatistics: Equatable, Sendable {
         defer { closedir(stream) }
         var count = 0
         while readdir(stream) != nil { count += 1 }
-        // Without the two dots and the folder itself.
+        // Do not count `.`, `..` and the descriptor of the directory being read.
         return max(0, count - 3)
     }
 
     private static func residentBytes() -> Int? {
-        // Pages: size, resident, shared ...
+        // The file lists sizes in pages, and the second is the resident size.
         secondNumber(in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
     }
 
-    /// For how long the calling thread has been ready and not run, less the CPU time of the process's other threads. Only Linux tells.
+    /// Returns how long the calling thread has waited in the run queue, minus the CPU time of the process's other
+    /// threads. Returns `nil` on systems other than Linux.
     ///
-    /// Under a container's CPU limit a thread waits because the others have used the quota, and another server would do no better.
+    /// The subtraction discounts waiting that the process causes itself. Under a container's CPU limit, a thread waits
+    /// because the other threads have used up the quota, and another server would do no better under that load.
     ///
     /// Source: Linux, Documentation/scheduler/sched-stats.rst.
     package static func threadWaitMilliseconds() -> Int64? {
         #if os(Linux)
         guard let waited = secondNumber(in: "/proc/thread-self/schedstat") else { return nil }
-        // CLOCK_PROCESS_CPUTIME_ID and CLOCK_THREAD_CPUTIME_ID of linux/time.h, which not every platform's module exports.
+        // These are CLOCK_PROCESS_CPUTIME_ID and CLOCK_THREAD_CPUTIME_ID from linux/time.h, which not every C library's
+        // Swift module exports.
         let (process, thread): (clockid_t, clockid_t) = (2, 3)
         func nanoseconds(_ clock: clockid_t) -> Int64 {
             var time = timespec()

@@ -8,9 +8,10 @@ package struct ProcessEntry: Hashable, Sendable {
     package let session: Int32
     /// The name of the program, cut at 15 bytes (16 on Darwin).
     package let name: String
-    /// It has ended, and its parent has not asked how.
+    /// Whether the process has ended but has not been reaped by its parent.
     package let isZombie: Bool
-    /// Tells it from earlier processes of the same id: when it began, in microseconds. 0 on Linux, where nobody needs it.
+    /// The start time in microseconds, which distinguishes processes that reuse an id. It is 0 on Linux, where it is
+    /// not needed.
     package let startTime: Int64
 
     package init(
@@ -26,7 +27,8 @@ package struct ProcessEntry: Hashable, Sendable {
         self.startTime = startTime
     }
 
-    /// Reads `/proc/ID/stat`, proc(5): `ID (NAME) STATE PARENT GROUP SESSION …`. The name may have blanks and brackets.
+    /// Parses `/proc/ID/stat`, which has the form `ID (NAME) STATE PARENT GROUP SESSION …`; see proc(5). The name may
+    /// contain spaces and parentheses.
     package init?(stat: some StringProtocol) {
         guard let open = stat.firstIndex(of: "("), let close = stat.lastIndex(of: ")"), open < close else { return nil }
         let fields = stat[stat.index(after: close)...].split(separator: " ", maxSplits: 4)
@@ -41,9 +43,9 @@ package struct ProcessEntry: Hashable, Sendable {
 
 /// All processes of the machine.
 package enum ProcessTable {
-    /// Those that this process may see; `nil` if the system does not tell, which is not the same as nobody.
+    /// Lists the processes visible to this one. `nil` means that the list is unavailable, not that it is empty.
     ///
-    /// - Cost: a call for each process of the machine. One that is started meanwhile may be missing.
+    /// - Cost: linear in the number of processes. A process that starts during the call may be missing.
     package static func read() -> [ProcessEntry]? {
         #if canImport(Darwin)
         records(KERN_PROC_ALL, 0)?.map(entry)
@@ -54,7 +56,8 @@ package enum ProcessTable {
 
     /// Reads a mount of proc(5).
     /// - Parameter own: the id of this process.
-    /// - Returns: `nil` if there is none, or it belongs to another PID namespace: its numbers would mean other processes here.
+    /// - Returns: `nil` if nothing is mounted there, or if the mount belongs to another PID namespace, whose process
+    ///   ids would refer to different processes here.
     package static func read(from path: String, as own: Int32) -> [ProcessEntry]? {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         guard let status = text(of: path + "/self/status", &buffer), isOwnNamespace(status: status, id: own),
@@ -63,7 +66,7 @@ package enum ProcessTable {
         defer { closedir(folder) }
         var entries: [ProcessEntry] = []
         while let item = readdir(folder) {
-            // Without a file it has ended meanwhile.
+            // If the `stat` file is missing, the process has ended since the directory was read.
             guard let id = Int32(text(of: &item.pointee.d_name)), let stat = text(of: "\(path)/\(id)/stat", &buffer),
                 let entry = ProcessEntry(stat: stat)
             else { continue }
@@ -72,14 +75,15 @@ package enum ProcessTable {
         return entries.contains { $0.id == own } ? entries : nil
     }
 
-    /// `NSpid` has a number for each namespace from that of the mount down to the process's own; old kernels have only `Pid`.
+    /// Whether the mount belongs to this process's PID namespace. `NSpid` lists one id for each namespace from the
+    /// mount's down to the process's, so it must list exactly one. Old kernels have only `Pid`.
     private static func isOwnNamespace(status: String, id: Int32) -> Bool {
         let lines = status.split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
         let ids = lines.first { $0.first == "NSpid:" } ?? lines.first { $0.first == "Pid:" }
         return ids?.dropFirst().map { Int32($0) } == [id]
     }
 
-    /// The beginning of a file, as much as the buffer holds.
+    /// Reads as much of the start of a file as fits into the buffer.
     private static func text(of path: String, _ buffer: inout [UInt8]) -> String? {
         let number = open(path, O_RDONLY | O_CLOEXEC)
         guard number >= 0 else { return nil }
@@ -89,7 +93,7 @@ package enum ProcessTable {
         return String(decoding: buffer[..<count], as: UTF8.self)
     }
 
-    /// The characters before the terminating zero of a fixed array of C.
+    /// Decodes a fixed-size C character array up to its terminating zero.
     private static func text<Field>(of field: inout Field) -> String {
         withUnsafeBytes(of: &field) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
     }
@@ -97,24 +101,24 @@ package enum ProcessTable {
 
 #if canImport(Darwin)
 extension ProcessTable {
-    /// How a process stands to its controlling terminal.
+    /// Whether a process has a controlling terminal, and if so, whether it is in the foreground process group.
     enum Terminal { case absent, background, foreground }
 
-    /// `nil` if there is no such process.
+    /// Returns the terminal state of a process, or `nil` if there is no such process.
     static func terminal(of id: Int32) -> Terminal? {
         guard let process = records(KERN_PROC_PID, id)?.first?.kp_eproc else { return nil }
-        // NODEV
+        // A device number of -1 (NODEV) means that there is no controlling terminal.
         if process.e_tdev == -1 { return .absent }
         return process.e_tpgid == process.e_pgid ? .foreground : .background
     }
 
-    /// sysctl(3) of `kern.proc`.
+    /// Queries the kernel's process records through the sysctl(3) `kern.proc`.
     private static func records(_ question: Int32, _ argument: Int32) -> [kinfo_proc]? {
         var name = [CTL_KERN, KERN_PROC, question, argument]
         let stride = MemoryLayout<kinfo_proc>.stride
         var size = 0
         guard sysctl(&name, 4, nil, &size, nil, 0) == 0 else { return nil }
-        // With room for processes that are started between the two calls.
+        // Allocate extra room for processes that start between the two calls.
         var records = [kinfo_proc](repeating: kinfo_proc(), count: size / stride * 2 + 1)
         size = records.count * stride
         guard sysctl(&name, 4, &records, &size, nil, 0) == 0 else { return nil }

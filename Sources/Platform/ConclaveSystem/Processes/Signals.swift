@@ -2,7 +2,7 @@ import CConclavePlatform
 import ConclaveLibC
 import Synchronization
 
-/// A signal that a program may want to hear.
+/// A POSIX signal number.
 package struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     package let rawValue: Int32
 
@@ -31,37 +31,38 @@ package struct Signal: RawRepresentable, Hashable, Sendable, CustomStringConvert
     }
 }
 
-/// Signals of the process: a handler set by sigaction(2) writes to a pipe, and a thread reads it and calls back.
+/// Signal handling by the self-pipe trick: the signal handler writes to a pipe, and a thread reads the pipe and runs
+/// the callbacks.
 ///
-/// The pipe trick works whatever threads exist already and leaves no signal blocked, so that child processes inherit
-/// nothing odd. The library uses it only when a program asks for that; see ``ShutdownSignals``.
+/// This works regardless of which threads already exist, and it blocks no signal, so child processes inherit a normal
+/// signal mask. The library installs handlers only if the application asks for them; see ``ShutdownSignals``.
 package enum Signals {
-    /// What whoever started this process had made it ignore: `nohup` SIGHUP, a shell what it starts in the background
-    /// SIGINT and SIGQUIT. Programs that it starts ignore the same.
+    /// The signals that were already ignored when this process started: SIGHUP under `nohup`, or SIGINT and SIGQUIT in
+    /// a shell's background job. Child processes ignore the same signals.
     ///
-    /// Found out before this process ignores anything itself, which it does by the functions below.
+    /// The functions below evaluate this lazy property before they change any signal's action.
     package static let ignoredAtStart = Set((1..<32).map(Signal.init(rawValue:)).filter(isIgnored))
 
     /// signal(SIGPIPE, SIG_IGN): writing to a pipe whose reader has gone fails with EPIPE instead of ending the
     /// process.
     package static func ignoreBrokenPipe() { ignore([.brokenPipe]) }
 
-    /// signal(SIG_IGN).
+    /// Makes the process ignore these signals.
     package static func ignore(_ signals: [Signal]) {
         _ = ignoredAtStart
         for number in signals { signal(number.rawValue, SIG_IGN) }
     }
 
-    /// Calls `handler` for each of these signals, one at a time, on a thread of its own. Later calls for the same
-    /// signal replace earlier ones. Signals of one kind that come close together may be told once.
+    /// Calls `handler` for each of these signals, one at a time, on a dedicated thread. A later call for the same
+    /// signal replaces the handler. Repeats of a signal in quick succession may be delivered only once.
     package static func handle(
         _ signals: [Signal], with handler: @escaping @Sendable (Signal) -> Void
     ) throws(SystemError) {
         try handleWithSource(signals) { signal, _ in handler(signal) }
     }
 
-    /// The same, and tells whether the system itself sent the signal, as it does for a key such as Ctrl-C: then
-    /// everybody in the terminal's foreground has got it, not this process alone.
+    /// Like ``handle(_:with:)``, but also reports whether the kernel sent the signal, as it does for Ctrl-C. In that
+    /// case the terminal's whole foreground process group has received the signal.
     package static func handleWithSource(
         _ signals: [Signal], with handler: @escaping @Sendable (Signal, _ isFromSystem: Bool) -> Void
     ) throws(SystemError) {
@@ -98,14 +99,14 @@ package enum Signals {
         }
     }
 
-    /// Delivers signals as a sequence, which keeps the last 16 signals that nobody has looked at.
+    /// Delivers signals as an asynchronous sequence that buffers the 16 newest.
     package static func stream(of signals: [Signal]) throws(SystemError) -> AsyncStream<Signal> {
         let (stream, continuation) = AsyncStream.makeStream(of: Signal.self, bufferingPolicy: .bufferingNewest(16))
         try handle(signals) { continuation.yield($0) }
         return stream
     }
 
-    /// Ends this process by a signal, so that whoever waits for it sees which.
+    /// Terminates this process with a signal, so that its parent sees that signal in the exit status.
     package static func end(by signal: Signal) -> Never {
         restoreDefault([signal])
         conclave_leave_no_core()
@@ -114,11 +115,11 @@ package enum Signals {
         sigaddset(&signals, signal.rawValue)
         pthread_sigmask(SIG_UNBLOCK, &signals, nil)
         raise(signal.rawValue)
-        // Signals that end nobody by default.
+        // Reached only if the signal has not terminated the process. Exit with the status that shells use for it.
         _exit(128 + signal.rawValue)
     }
 
-    /// Gives signals back to the system: the default action, usually the end of the process.
+    /// Restores the default action of these signals, which usually terminates the process.
     package static func restoreDefault(_ signals: [Signal]) {
         for number in signals { signal(number.rawValue, SIG_DFL) }
         handlers.withLock { table in
@@ -126,7 +127,7 @@ package enum Signals {
         }
     }
 
-    /// kill(2): sends a signal to a process. `false` if there is none, or it is somebody else's.
+    /// Sends a signal to a process. Returns `false` if the process does not exist or belongs to another user.
     @discardableResult
     package static func send(_ signal: Signal, to processID: Int32) -> Bool {
         ConclaveLibC.kill(processID, signal.rawValue) == 0
@@ -142,7 +143,7 @@ package enum Signals {
         #else
         let handler = action.__sa_handler.sa_handler
         #endif
-        // SIG_IGN is a number, not a function that could be compared.
+        // Swift cannot compare function pointers, so compare their bit patterns.
         return unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     }
 
@@ -153,7 +154,7 @@ package enum Signals {
         try isReading.withLock { isReading throws(SystemError) in
             guard !isReading else { return }
             let pipe = try FileDescriptor.pipe()
-            // The reader may block; the handler must not.
+            // Only the read end blocks, because the signal handler must never block on the write end.
             try pipe.read.setNonBlocking(false)
             // Set before the first handler is installed, and never again.
             pipeWriteEnd = pipe.write.rawValue
@@ -165,7 +166,7 @@ package enum Signals {
 
     private static func read(from pipe: FileDescriptor) {
         var arrival = Arrival(number: 0, origin: 0)
-        // A pipe never divides a write of this size.
+        // Pipe writes of this size are atomic, so each read returns a whole record.
         while case .bytes(let count) = withUnsafeMutableBytes(of: &arrival, { pipe.read(into: $0) }), count > 0 {
             let signal = Signal(rawValue: arrival.number)
             handlers.withLock { $0[signal] }?(signal, isFromSystem(signal, origin: arrival.origin))
@@ -174,13 +175,14 @@ package enum Signals {
 
     private static func isFromSystem(_ signal: Signal, origin: Int32) -> Bool {
         #if canImport(Darwin)
-        // Darwin marks keys and kill(2) alike. But the sender of a key's signal is the program that feeds the terminal (Terminal,
-        // tmux, sshd), which has no terminal itself, unlike a shell or a script that calls kill(2).
+        // Darwin does not distinguish keyboard signals from kill(2). But it names the program that feeds the terminal
+        // (Terminal, tmux, sshd) as the sender of a keyboard signal. That program has no controlling terminal, unlike a
+        // shell or script that calls kill(2).
         // Source: xnu, `psignal_internal` in bsd/kern/kern_sig.c.
         guard signal == .interrupt || signal == .quit else { return false }
         return ProcessTable.terminal(of: getpid()) == .foreground && ProcessTable.terminal(of: origin) == .absent
         #else
-        // Positive codes are the system's, the others say which call of a process it was.
+        // A positive `si_code` means that the kernel sent the signal. Other values mean that a process did.
         return origin > 0
         #endif
     }
@@ -193,12 +195,12 @@ private struct Arrival {
     var origin: Int32
 }
 
-/// Where the signal handler writes.
+/// The write end of the pipe, for the signal handler.
 // SAFETY: It is written under `isReading` before the first handler is installed, and only read afterwards.
 nonisolated(unsafe) private var pipeWriteEnd: Int32 = -1
 
-/// Runs between any two instructions of any thread: it may only make calls that the system allows there, and must leave
-/// errno as it was. A full pipe drops the signal; thousands of others are then waiting to be told.
+/// The signal handler. It can interrupt any thread, so it may make only async-signal-safe calls and must preserve
+/// errno. If the pipe is full, the signal is dropped; thousands of signals are then already waiting.
 private func writeToPipe(
     _ number: Int32, _ information: UnsafeMutablePointer<siginfo_t>?, _ context: UnsafeMutableRawPointer?
 ) {

@@ -1,32 +1,32 @@
 import CConclavePlatform
 import ConclaveLibC
 
-/// posix_spawnp(3): a new process. It ignores the signals that this one was made to ignore when it was started; all
-/// others have their default action and none is blocked.
+/// The settings for starting a process with posix_spawnp(3). The child ignores the signals that were ignored when this
+/// process started. All other signals have their default action, and none is blocked.
 ///
-/// Names, arguments and variables are bytes, for not all of them are UTF-8.
+/// Names, arguments and variables are bytes, because they need not be valid UTF-8.
 package struct Spawn: Sendable {
     /// Which process group the new process is in.
     package enum Group: Sendable {
         case inherited
-        /// One that it leads.
+        /// A new group that the child leads.
         case own
-        /// One of the same session that exists.
+        /// An existing group in the same session.
         case existing(Int32)
     }
 
-    /// Searched in PATH unless it has a slash.
+    /// The program to run. A name without a slash is searched for in PATH.
     package var program: [UInt8]
-    /// What the program sees, its own name first.
+    /// The child's `argv`, starting with the program's name.
     package var arguments: [[UInt8]]
-    /// The whole of it, as `NAME=value`.
+    /// The child's complete environment, as `NAME=value` entries.
     package var environment: [[UInt8]]
     package var group = Group.inherited
-    /// What its standard input is instead of this process's.
+    /// The child's standard input, or `nil` to inherit it.
     package var input: FileDescriptor?
-    /// Where its standard output and error go instead; its standard input is empty then.
+    /// If set, receives the child's standard output and error. Standard input is then /dev/null.
     package var output: FileDescriptor?
-    /// A descriptor that it has under the same number, although it is closed on exec.
+    /// A descriptor that the child inherits under the same number, even though it is marked close-on-exec.
     package var shared: FileDescriptor?
 
     package init(_ program: [UInt8], _ arguments: [[UInt8]], environment: [[UInt8]]) {
@@ -35,8 +35,8 @@ package struct Spawn: Sendable {
         self.environment = environment
     }
 
-    /// Starts it.
-    /// - Returns: the process id. Whoever calls has to wait for its end.
+    /// Starts the process.
+    /// - Returns: the process id. The caller must eventually reap the child.
     package func start() throws(SystemError) -> Int32 {
         #if canImport(Darwin)
         var attributes: posix_spawnattr_t?
@@ -47,7 +47,7 @@ package struct Spawn: Sendable {
         #endif
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
-        // This process blocks and ignores signals for its own purposes; the new one starts without any of that.
+        // The child must not inherit the signals that this process has blocked or ignored for its own purposes.
         var none = sigset_t()
         sigemptyset(&none)
         posix_spawnattr_setsigmask(&attributes, &none)
@@ -76,10 +76,10 @@ package struct Spawn: Sendable {
             posix_spawn_file_actions_adddup2(&actions, output.rawValue, 2)
         }
         #if canImport(Darwin)
-        // A copy onto itself would still be closed on exec here.
+        // On Darwin, duplicating a descriptor onto itself would not clear its close-on-exec flag.
         if let shared { posix_spawn_file_actions_addinherit_np(&actions, shared.rawValue) }
         #else
-        // A copy onto itself is not closed on exec.
+        // Duplicating a descriptor onto itself clears its close-on-exec flag in the child.
         if let shared { posix_spawn_file_actions_adddup2(&actions, shared.rawValue, shared.rawValue) }
         #endif
 
@@ -89,7 +89,7 @@ package struct Spawn: Sendable {
         defer { for strings in [name, arguments, environment] { strings.free() } }
         var processID: pid_t = 0
         let result = posix_spawnp(
-            // The only string of `name`, which is never empty.
+            // `name` holds exactly one string, so its first pointer is not null.
             &processID, name.pointers[0]!, &actions, &attributes, arguments.pointers, environment.pointers)
         guard result == 0 else { throw SystemError("posix_spawn", errno: Errno(rawValue: result)) }
         return processID
@@ -120,7 +120,7 @@ package struct Spawn: Sendable {
     }
 }
 
-/// Texts as C wants them: each ends with a zero byte, the list with a null pointer.
+/// A null-terminated array of C strings, as used for `argv`.
 private struct CStrings {
     let pointers: [UnsafeMutablePointer<CChar>?]
 

@@ -2,12 +2,13 @@
 import Synchronization
 #endif
 
-/// A free port of 127.0.0.1 that stays ours for as long as this value lives, also while nobody listens on it.
+/// A port on 127.0.0.1 that stays reserved while this object lives, even when no server listens on it.
 ///
-/// On Linux a socket that is bound and never listens holds it: servers of this process and of its children can listen there
-/// (all use SO_REUSEADDR), but the system gives the port to nobody who asks for any, and begins no connection from it.
-/// Elsewhere a port can be bound only once: there the socket that holds it is the one that ``listen(backlog:)`` hands out
-/// first, and between the end of that one and the next call another process could take the port.
+/// On Linux, a socket that is bound but never listens holds the port. Servers in this process and its children can
+/// still listen there, because all use SO_REUSEADDR, but the kernel never assigns it as an ephemeral port.
+///
+/// On other systems a port can be bound only once. A listening socket holds the port there, and the first call of
+/// ``listen(backlog:)`` returns that socket. After it is closed, another process could take the port.
 package final class ReservedPort: Sendable {
     package let number: UInt16
     #if os(Linux)
@@ -16,10 +17,10 @@ package final class ReservedPort: Sendable {
     private let holder = Mutex<Socket?>(nil)
     #endif
 
-    /// bind(2)
+    /// Reserves a port by binding it.
     ///
     /// - Parameter number: 0 lets the system choose.
-    /// - Throws: `EADDRINUSE` if somebody listens there.
+    /// - Throws: `EADDRINUSE` if another socket listens on the port.
     package init(_ number: UInt16 = 0) throws(SystemError) {
         #if os(Linux)
         let socket = try Socket.bound(to: .loopback(port: number))
@@ -38,7 +39,7 @@ package final class ReservedPort: Sendable {
         #endif
     }
 
-    /// A socket that listens on the port. It belongs to the caller; one at a time.
+    /// Returns a socket that listens on the port. The caller owns it, and must close it before calling this again.
     package func listen(backlog: Int32 = 1024) throws(SystemError) -> Socket {
         #if !os(Linux)
         let held = holder.withLock { holder in
@@ -50,7 +51,8 @@ package final class ReservedPort: Sendable {
         return try Socket.listen(on: .loopback(port: number), backlog: backlog)
     }
 
-    /// Lets a child process listen on the port.
+    /// Leaves the port without a listener, so that connections are refused and other code, such as a child process, can
+    /// listen there. Only on Linux does the port stay reserved.
     package func lend() {
         #if !os(Linux)
         holder.withLock { holder in

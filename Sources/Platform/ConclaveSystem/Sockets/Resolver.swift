@@ -2,15 +2,15 @@ import ConclaveLibC
 
 /// Turns names into addresses: getaddrinfo(3).
 package enum Resolver {
-    /// Why a name has no address, in the system's words.
+    /// A failed lookup, with the system's error message.
     package struct Failure: Error, Equatable, Sendable, CustomStringConvertible {
         package let host: String
         package let message: String
         package var description: String { host + ": " + message }
     }
 
-    /// All stream addresses of a host in the system's order of preference, without repetitions. Numbers are taken as
-    /// they are.
+    /// Returns a host's TCP addresses in the system's order of preference, without duplicates. A numeric address is
+    /// returned without a lookup.
     ///
     /// Blocks, possibly for many seconds: never call it on an event loop or in a task.
     package static func resolve(host: String, port: UInt16) throws(Failure) -> [SocketAddress] {
@@ -44,8 +44,8 @@ package enum Resolver {
         return addresses
     }
 
-    /// ``resolve(host:port:)`` on a thread of its own; `completion` is called there, once. Numbers and failures to
-    /// start the thread are answered before this returns.
+    /// Runs ``resolve(host:port:)`` on a new thread, and calls `completion` once on that thread. For a numeric address,
+    /// or if the thread cannot start, `completion` is called before this function returns.
     package static func resolveAside(
         host: String, port: UInt16, completion: @escaping @Sendable (Result<[SocketAddress], Failure>) -> Void
     ) {

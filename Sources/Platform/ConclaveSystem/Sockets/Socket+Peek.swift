@@ -9,7 +9,7 @@ extension Socket {
         case end
     }
 
-    /// recv(2) with MSG_PEEK: the next byte stays where it is.
+    /// Looks at the next byte without consuming it (MSG_PEEK).
     package func peek() -> Peeked {
         var byte: UInt8 = 0
         let count = recv(descriptor.rawValue, &byte, 1, Int32(MSG_PEEK))

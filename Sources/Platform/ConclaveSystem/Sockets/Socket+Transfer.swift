@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveLibC
 
 extension Socket {
-    /// recv(2), once, repeated when interrupted.
+    /// Makes one recv(2) call, retrying if a signal interrupts it.
     package func receive(into buffer: UnsafeMutableRawBufferPointer) -> TransferResult {
         while true {
             let count = recv(descriptor.rawValue, buffer.baseAddress, buffer.count, 0)
@@ -11,7 +11,7 @@ extension Socket {
         }
     }
 
-    /// recv(2) of up to `count` bytes behind the end of an array.
+    /// Receives up to `count` bytes and appends them to an array.
     package func receive(atMost count: Int, appendingTo bytes: inout [UInt8]) -> TransferResult {
         var result = TransferResult.wouldBlock
         bytes.append(atMost: count) { space in
@@ -21,8 +21,8 @@ extension Socket {
         return result
     }
 
-    /// send(2), once, repeated when interrupted; no SIGPIPE. Any thread may call it; calls at the same time may
-    /// interleave.
+    /// Makes one send(2) call, retrying if a signal interrupts it. Never raises SIGPIPE. Any thread may call this, but
+    /// the bytes of concurrent calls may interleave.
     package func send(_ bytes: UnsafeRawBufferPointer) -> TransferResult {
         while true {
             #if canImport(Darwin)
@@ -35,21 +35,22 @@ extension Socket {
         }
     }
 
-    /// send(2) of a span.
+    /// Sends as much of a span as one send(2) call accepts.
     package func send(_ bytes: Span<UInt8>) -> TransferResult { bytes.withUnsafeBytes { send($0) } }
 
-    /// send(2) of what an array holds from an offset on. The offset must lie within the array or at its end.
+    /// Sends the bytes from `offset` onwards with one send(2) call. The offset must be in `0...bytes.count`.
     package func send(_ bytes: [UInt8], from offset: Int) -> TransferResult {
         bytes.withUnsafeBytes { send(UnsafeRawBufferPointer(rebasing: $0[offset...])) }
     }
 
-    /// shutdown(SHUT_WR): tells the peer that nothing more will come. A peer that has gone already is no error.
+    /// Shuts down the sending direction, so that the peer sees the end of the stream. It is not an error if the peer
+    /// has already disconnected.
     package func finishSending() { _ = shutdown(descriptor.rawValue, Int32(SHUT_WR)) }
 
-    /// shutdown(2) and close(2) of a socket that listens.
+    /// Closes a listening socket and frees its port immediately.
     ///
-    /// A process that is being started at this moment has a copy of every descriptor until it becomes its program; closing
-    /// alone would leave the port in use until then.
+    /// A child process that is just starting has a copy of every descriptor until it calls exec. A plain close would
+    /// leave the port in use until then.
     package func stopListening() {
         _ = shutdown(descriptor.rawValue, Int32(SHUT_RDWR))
         close()
@@ -62,23 +63,23 @@ extension Socket {
         close()
     }
 
-    /// getsockname(2).
+    /// The address that the socket is bound to.
     package var localAddress: SocketAddress? {
         SocketAddress.filled { getsockname(descriptor.rawValue, $0, $1) }.address
     }
 
-    /// getpeername(2); `nil` when not connected.
+    /// The peer's address, or `nil` if the socket is not connected.
     package var peerAddress: SocketAddress? {
         SocketAddress.filled { getpeername(descriptor.rawValue, $0, $1) }.address
     }
 
-    /// TCP_NODELAY: small segments leave at once.
+    /// Sets TCP_NODELAY, so that small segments are sent without delay.
     package func setNoDelay(_ isOn: Bool = true) throws(SystemError) {
         try setOption(Self.tcpLevel, TCP_NODELAY, isOn ? 1 : 0, "TCP_NODELAY")
     }
 
-    /// TCP_USER_TIMEOUT: the system ends the connection when what was sent is not acknowledged for so long, instead of after a quarter
-    /// of an hour. Also while the other side does not read and its buffers are full.
+    /// Makes the system drop the connection if sent data stays unacknowledged for this long, instead of after about 15
+    /// minutes. On Linux (TCP_USER_TIMEOUT), this also applies while the peer's receive buffer is full.
     package func setDeliveryTimeout(milliseconds: Int32) throws(SystemError) {
         #if canImport(Darwin)
         try setOption(Self.tcpLevel, TCP_RXT_CONNDROPTIME, max(1, milliseconds / 1_000), "TCP_RXT_CONNDROPTIME")
@@ -87,8 +88,8 @@ extension Socket {
         #endif
     }
 
-    /// SO_KEEPALIVE, and after how many seconds of silence the first probe goes out, how far apart they are and how
-    /// many may stay without an answer.
+    /// Enables TCP keepalive. The first probe is sent after `idleSeconds` of silence, and further probes every
+    /// `intervalSeconds`. The connection is dropped after `count` unanswered probes.
     package func setKeepAlive(idleSeconds: Int32 = 60, intervalSeconds: Int32 = 10, count: Int32 = 6)
         throws(SystemError)
     {
@@ -102,7 +103,7 @@ extension Socket {
         try setOption(Self.tcpLevel, TCP_KEEPCNT, count, "TCP_KEEPCNT")
     }
 
-    /// setsockopt(2) of a number.
+    /// Sets an integer socket option. `name` appears in the error message.
     func setOption(_ level: Int32, _ option: Int32, _ value: Int32, _ name: StaticString) throws(SystemError) {
         var value = value
         let size = socklen_t(MemoryLayout<Int32>.size)

@@ -1,32 +1,33 @@
 import CConclavePlatform
 import ConclaveLibC
 
-/// A stream socket: non-blocking, closed on exec, never raising SIGPIPE. The plain number, without ownership.
+/// A stream socket that is non-blocking, is closed on exec, and never raises SIGPIPE. The value does not own the
+/// descriptor.
 package struct Socket: Hashable, Sendable {
     package let descriptor: FileDescriptor
 
     @inlinable
     package init(_ descriptor: FileDescriptor) { self.descriptor = descriptor }
 
-    /// How a connection attempt stands.
+    /// The state of a connection attempt.
     package enum ConnectProgress: Equatable, Sendable {
         case connected
         /// Wait until the socket is writable, then call ``finishConnecting()``.
         case inProgress
     }
 
-    /// What one accept(2) brought.
+    /// The result of one accept(2) call.
     package enum AcceptResult: Equatable, Sendable {
-        /// A new connection, non-blocking, and where it comes from (`nil` only for local sockets).
+        /// A new non-blocking connection and its peer's address, which is `nil` only for Unix domain sockets.
         case accepted(Socket, from: SocketAddress?)
-        /// Nobody is waiting.
+        /// No connection is waiting.
         case wouldBlock
         /// The connection was given up by its peer before it could be accepted: try again.
         case aborted
         case failed(Errno)
     }
 
-    /// socket(2) for TCP.
+    /// Creates a TCP socket.
     package static func stream(_ family: SocketAddress.Family) throws(SystemError) -> Socket {
         let domain = family == .ipv4 ? AF_INET : AF_INET6
         #if canImport(Darwin)
@@ -64,9 +65,9 @@ package struct Socket: Hashable, Sendable {
         return pair
     }
 
-    /// socket(2) and bind(2): has a local address, reused if it is in TIME_WAIT; port 0 lets the system choose.
+    /// Creates a socket and binds it, even if the address has connections in TIME_WAIT. Port 0 lets the system choose.
     ///
-    /// - Parameter onlyIPv6: whether a listener on `[::]` leaves IPv4 alone.
+    /// - Parameter onlyIPv6: whether a listener on `[::]` accepts only IPv6 connections.
     package static func bound(to address: SocketAddress, onlyIPv6: Bool = false) throws(SystemError) -> Socket {
         let made = try stream(address.family)
         do throws(SystemError) {
@@ -85,9 +86,9 @@ package struct Socket: Hashable, Sendable {
         }
     }
 
-    /// ``bound(to:onlyIPv6:)`` and listen(2).
+    /// Creates a socket with ``bound(to:onlyIPv6:)`` and listens on it.
     ///
-    /// - Parameter backlog: connections that may wait to be accepted; the system cuts it to its own limit.
+    /// - Parameter backlog: how many connections may wait to be accepted. The system caps this at its own limit.
     package static func listen(
         on address: SocketAddress, backlog: Int32 = 1024, onlyIPv6: Bool = false
     ) throws(SystemError) -> Socket {
@@ -100,25 +101,25 @@ package struct Socket: Hashable, Sendable {
         return made
     }
 
-    /// connect(2), without waiting.
+    /// Starts connecting without blocking.
     package func connect(to address: SocketAddress) throws(SystemError) -> ConnectProgress {
         let number = descriptor.rawValue
         guard address.withSystemAddress({ systemConnect(number, $0, $1) }) != 0 else { return .connected }
         switch Errno.current {
-        // An interrupted connect goes on by itself.
+        // An interrupted connect continues in the background.
         case .inProgress, .interrupted: return .inProgress
         case let errno: throw SystemError("connect \(address)", errno: errno)
         }
     }
 
-    /// getsockopt(SO_ERROR): how the attempt ended, once the socket is writable. Throws what a blocking connect would
-    /// have.
+    /// Checks the result of a connection attempt once the socket is writable. Throws the error that a blocking connect
+    /// would have returned.
     package func finishConnecting() throws(SystemError) {
         let errno = pendingError
         guard errno.rawValue == 0 else { throw SystemError("connect", errno: errno) }
     }
 
-    /// getsockopt(SO_ERROR): the error that waits at the socket, 0 if there is none. Reading it clears it.
+    /// The socket's pending error (SO_ERROR), or 0 if there is none. Reading this property clears the error.
     package var pendingError: Errno {
         var value: Int32 = 0
         var length = socklen_t(MemoryLayout<Int32>.size)
@@ -126,7 +127,7 @@ package struct Socket: Hashable, Sendable {
         return Errno(rawValue: value)
     }
 
-    /// accept4(2) (accept(2) on Darwin), once.
+    /// Accepts at most one waiting connection.
     package func accept() -> AcceptResult {
         let number = descriptor.rawValue
         while true {
@@ -145,7 +146,7 @@ package struct Socket: Hashable, Sendable {
             switch errno {
             case EINTR: continue
             case EAGAIN: return .wouldBlock
-            // accept(2) hands on errors of the network below; they concern that one connection only.
+            // accept(2) passes on network errors that affect only the new connection, not the listener.
             case ECONNABORTED, EPROTO, ENETDOWN, ENETUNREACH, EHOSTDOWN, EHOSTUNREACH, ENOPROTOOPT, EPERM, ETIMEDOUT:
                 return .aborted
             case let number: return .failed(Errno(rawValue: number))
@@ -153,11 +154,11 @@ package struct Socket: Hashable, Sendable {
         }
     }
 
-    /// close(2).
     package func close() { descriptor.close() }
 
     #if canImport(Darwin)
-    /// What Linux does with flags at birth.
+    /// Makes a new socket non-blocking, closed on exec and free of SIGPIPE, which Linux does with flags to its system
+    /// calls. Closes the socket on failure.
     private func prepareOnDarwin() throws(SystemError) {
         do throws(SystemError) {
             try descriptor.setNonBlocking()

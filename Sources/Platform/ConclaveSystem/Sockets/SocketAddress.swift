@@ -26,7 +26,7 @@ package struct SocketAddress: Hashable, Sendable {
         self.port = port
     }
 
-    /// 127.0.0.1
+    /// The IPv4 loopback address, 127.0.0.1.
     package static func loopback(port: UInt16) -> SocketAddress { ipv4(127, 0, 0, 1, port: port) }
     /// 0.0.0.0: every IPv4 address of the machine.
     package static func any(port: UInt16) -> SocketAddress { ipv4(0, 0, 0, 0, port: port) }
@@ -53,7 +53,7 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether only this machine can reach it.
+    /// Whether this is a loopback address, which only this machine can reach.
     package var isLoopback: Bool {
         switch family {
         case .ipv4: low >> 24 == 127
@@ -61,19 +61,19 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether it stands for every address of the machine.
+    /// Whether this is a wildcard address, which stands for every address of the machine.
     package var isAny: Bool { high == 0 && low == 0 }
 }
 
 extension SocketAddress {
-    /// Takes a number as people write it: `127.0.0.1`, `::1` or `[::1]`, `fe80::1%eth0`. No names; see ``Resolver``.
+    /// Parses a numeric address: `127.0.0.1`, `::1`, `[::1]` or `fe80::1%eth0`. For host names, use ``Resolver``.
     package init?(host: some StringProtocol, port: UInt16) {
         var host = String(host)
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         guard !host.utf8.contains(0) else { return nil }
         var hints = addrinfo()
         hints.ai_flags = AI_NUMERICHOST
-        // inet_pton would do, but knows nothing of scopes; getaddrinfo with this flag asks nobody.
+        // Use getaddrinfo because inet_pton cannot parse IPv6 scopes. With AI_NUMERICHOST it makes no DNS query.
         hints.ai_family = host.utf8.contains(UInt8(ascii: ":")) ? AF_INET6 : AF_INET
         if hints.ai_family == AF_INET, !Self.isDottedQuad(host) { return nil }
         var list: UnsafeMutablePointer<addrinfo>?
@@ -83,14 +83,14 @@ extension SocketAddress {
         self = address.with(port: port)
     }
 
-    /// Takes `host:port` with a numeric host: `127.0.0.1:2181`, `[::1]:2181`.
+    /// Parses `host:port` with a numeric host, such as `127.0.0.1:2181` or `[::1]:2181`.
     package init?(_ text: some StringProtocol) {
         guard let (host, port) = Self.split(text) else { return nil }
         self.init(host: host, port: port)
     }
 
-    /// Cuts `host:port` at the colon before the port; IPv6 addresses stand in brackets. `nil` if there is no valid
-    /// port.
+    /// Splits `host:port` at the last colon. An IPv6 address must be in brackets. Returns `nil` if the text is
+    /// malformed.
     package static func split(_ text: some StringProtocol) -> (host: String, port: UInt16)? {
         guard let colon = text.lastIndex(of: ":") else { return nil }
         let digits = text[text.index(after: colon)...]
@@ -104,7 +104,8 @@ extension SocketAddress {
         return (String(host), port)
     }
 
-    /// getaddrinfo also takes `1`, `0x7f.1` and octal numbers; none of these is meant by a person.
+    /// Whether the text is four decimal numbers separated by dots. getaddrinfo would also accept `1`, `0x7f.1` and
+    /// octal numbers, which users are unlikely to intend.
     private static func isDottedQuad(_ host: String) -> Bool {
         let parts = host.split(separator: ".", omittingEmptySubsequences: false)
         return parts.count == 4
@@ -116,7 +117,7 @@ extension SocketAddress {
 }
 
 extension SocketAddress: CustomStringConvertible {
-    /// `127.0.0.1:2181` or `[::1]:2181`.
+    /// The address and port, such as `127.0.0.1:2181` or `[::1]:2181`.
     package var description: String {
         switch family {
         case .ipv4: host + ":" + String(port)
@@ -133,7 +134,7 @@ extension SocketAddress: CustomStringConvertible {
     }
 
     /// The address without its port as Java's getHostAddress prints it: IPv6 with all eight groups (`0:0:0:0:0:0:0:1`).
-    /// The field's tools and the `ip` scheme of access lists compare this text.
+    /// ZooKeeper's tools and the `ip` ACL scheme compare this text.
     package var javaHost: String {
         switch family {
         case .ipv4: host
@@ -142,7 +143,7 @@ extension SocketAddress: CustomStringConvertible {
         }
     }
 
-    /// What the field's admin words print: `127.0.0.1:2181`, `[0:0:0:0:0:0:0:1]:2181`.
+    /// The form that ZooKeeper's four-letter words print: `127.0.0.1:2181` or `[0:0:0:0:0:0:0:1]:2181`.
     package var javaDescription: String {
         switch family {
         case .ipv4: description
@@ -154,7 +155,8 @@ extension SocketAddress: CustomStringConvertible {
         (0..<8).map { UInt16(truncatingIfNeeded: ($0 < 4 ? high : low) >> (48 - 16 * UInt64($0 & 3))) }
     }
 
-    /// RFC 5952: the longest run of two or more zero groups, the first of equals, becomes `::`.
+    /// Formats IPv6 groups by RFC 5952: the longest run of two or more zero groups becomes `::`, and the first run wins
+    /// a tie.
     private static func shortText(_ groups: [UInt16]) -> String {
         var best = 0..<0
         var start = 0
@@ -171,7 +173,7 @@ extension SocketAddress: CustomStringConvertible {
 }
 
 extension SocketAddress {
-    /// Reads what the system filled in; `nil` for other families (unnamed and local sockets).
+    /// Converts a C socket address. Returns `nil` unless it is IPv4 or IPv6.
     init?(_ pointer: UnsafePointer<sockaddr>?, length: socklen_t) {
         guard let pointer, Int(length) >= MemoryLayout<sockaddr_in>.size else { return nil }
         switch Int32(pointer.pointee.sa_family) {
@@ -198,7 +200,7 @@ extension SocketAddress {
         }
     }
 
-    /// Gives the system's form of the address to a call.
+    /// Calls `body` with the address as a C `sockaddr` and its length.
     func withSystemAddress<R>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> R) -> R {
         switch family {
         case .ipv4:
@@ -210,7 +212,8 @@ extension SocketAddress {
             address.sin_len = UInt8(MemoryLayout<sockaddr_in>.size)
             #endif
             return withUnsafeBytes(of: &address) {
-                // A non-empty structure has an address, and sockaddr is what the system calls it by.
+                // The structure is not empty, so `baseAddress` is not null. The socket API takes every kind of address
+                // as a `sockaddr`.
                 body($0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
             }
         case .ipv6:

@@ -2,10 +2,9 @@ import CConclavePlatform
 import ConclaveLibC
 import Synchronization
 
-/// A terminal's modes: tcsetattr(3).
+/// Switches a terminal into and out of raw mode, and reads its size.
 package enum TerminalMode {
-    /// The width and height of a terminal in characters: ioctl(TIOCGWINSZ). `nil` if the descriptor is none, or does
-    /// not know.
+    /// Returns a terminal's size in characters, or `nil` if the descriptor is not a terminal or the size is unknown.
     package static func windowSize(
         of descriptor: FileDescriptor = .standardOutput
     ) -> (columns: Int, rows: Int)? {
@@ -15,8 +14,8 @@ package enum TerminalMode {
         return (Int(columns), Int(rows))
     }
 
-    /// Switches a terminal to raw mode: every key at once, nothing echoed, no signals from keys. Output stays as it is,
-    /// so that a line feed still begins a line. Nothing happens if it is raw already.
+    /// Switches a terminal to raw mode, in which keys are delivered immediately, are not echoed, and raise no signals.
+    /// Output processing is unchanged, so a line feed still starts a new line. Does nothing if raw mode is already on.
     ///
     /// ``restore()`` is called when the process exits; a program that ends by a signal must call it from its handler.
     package static func makeRaw(_ descriptor: FileDescriptor = .standardInput) throws(SystemError) {
@@ -29,7 +28,7 @@ package enum TerminalMode {
             mode.c_lflag &= ~tcflag_t(ECHO | ICANON | IEXTEN | ISIG)
             mode.c_cflag |= tcflag_t(CS8)
             withUnsafeMutableBytes(of: &mode.c_cc) { characters in
-                // A read returns with the first byte.
+                // Make a read return as soon as one byte is available.
                 characters[Int(VMIN)] = 1
                 characters[Int(VTIME)] = 0
             }
@@ -42,7 +41,7 @@ package enum TerminalMode {
         }
     }
 
-    /// Gives the terminal the mode it had before ``makeRaw(_:)``. Any number of times.
+    /// Restores the mode that the terminal had before ``makeRaw(_:)``. It is safe to call this repeatedly.
     package static func restore() {
         saved.withLock { saved in
             guard var old = saved else { return }

@@ -1,21 +1,21 @@
 import ConclaveCore
 import ConclaveLibC
 
-/// Times of day in the time zone of the machine (`TZ`).
+/// Formats timestamps, given in milliseconds since 1970, in the machine's time zone (`TZ`).
 package enum DateText {
     /// As Java prints dates: `Sat Nov 21 04:03:19 UTC 2026`.
     package static func java(_ milliseconds: Int64) -> String {
         let time = local(milliseconds)
         var zone = [CChar](repeating: 0, count: 64)
         var fields = time
-        // strftime leaves the buffer alone where the name does not fit.
+        // The result is ignored: if the zone's name does not fit, the zeroed buffer gives an empty name.
         strftime(&zone, zone.count, "%Z", &fields)
         let day = CalendarDay(year: Int64(time.tm_year) + 1900, month: Int(time.tm_mon) + 1, day: Int(time.tm_mday))
         let name = String(decoding: zone.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         return day.javaText(secondOfDay: Int((time.tm_hour * 60 + time.tm_min) * 60 + time.tm_sec), zone: name)
     }
 
-    /// `2026-11-21 04:03:19.042`.
+    /// Formats local time with milliseconds: `2026-11-21 04:03:19.042`.
     package static func precise(_ milliseconds: Int64) -> String {
         let time = local(milliseconds)
         let date = "\(Int(time.tm_year) + 1900)-\(two(time.tm_mon + 1))-\(two(time.tm_mday))"
@@ -23,14 +23,15 @@ package enum DateText {
         return "\(date) \(clock(time)).\(fraction)"
     }
 
-    /// `2026-11-21T04:03:19.042+01:00`, always of this length.
+    /// Formats local time with milliseconds and the UTC offset, at a fixed width: `2026-11-21T04:03:19.042+01:00`.
     static func zoned(_ milliseconds: Int64) -> String {
         let whole = iso(milliseconds - remainder(milliseconds), offsetSeconds: Int64(local(milliseconds).tm_gmtoff))
             .text
         return "\(whole.dropLast(6)).\(String(1_000 + remainder(milliseconds)).dropFirst())\(whole.suffix(6))"
     }
 
-    /// As RFC 3339 has it, on clocks that are so far ahead of UTC: `2026-11-21T04:03:19+01:00`, and `Sat`.
+    /// Returns the RFC 3339 text (`2026-11-21T04:03:19+01:00`) and the weekday (`Sat`) in a zone that is
+    /// `offsetSeconds` ahead of UTC.
     static func iso(_ milliseconds: Int64, offsetSeconds: Int64) -> (text: String, weekday: String) {
         let second = (milliseconds - remainder(milliseconds)) / 1_000 + offsetSeconds
         let day = CalendarDay(second: second)
@@ -51,7 +52,7 @@ package enum DateText {
         return fields
     }
 
-    /// Between 0 and 999, before 1970 as well.
+    /// The milliseconds within the second, from 0 to 999, even for times before 1970.
     private static func remainder(_ milliseconds: Int64) -> Int64 {
         let remainder = milliseconds % 1000
         return remainder < 0 ? remainder + 1000 : remainder

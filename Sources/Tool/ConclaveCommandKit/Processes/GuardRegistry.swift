@@ -2,24 +2,27 @@ import ConclaveLibC
 import ConclaveSystem
 import Synchronization
 
-/// Starts the guards of this process, and kills what a dead guard leaves behind.
+/// Starts the guard processes that supervise this tool's jobs, and kills the processes that a dead guard leaves behind.
 ///
 /// On Linux the tool is a subreaper, like each ``JobGuard``. If a guard dies, its job's processes therefore become the
 /// tool's children, and can be told from the guards that still run.
 enum GuardRegistry {
     private struct State {
-        /// `nil` until the first guard is started.
+        /// Whether this process has become a subreaper, or `nil` until the first guard is started.
         var adoptsOrphans: Bool?
-        /// The running guards, and the children that the process had before it became the tool, such as a `tee`.
+        /// The children that must not be killed as orphans: the running guards, and children from before the process
+        /// executed the tool, such as a `tee`.
         var spared: Set<Int32> = []
     }
 
     private static let state = Mutex(State())
 
-    /// - Parameter isOwnProgram: whether this process is the tool. A test that calls the tool keeps its own children.
+    /// Starts a guard.
+    /// - Parameter isOwnProgram: whether this process is the tool. A test process that calls the tool's code must not
+    ///   become a subreaper, because it has other children.
     /// - Returns: the guard's process id.
     static func start(_ spawn: Spawn, isOwnProgram: Bool) throws(SystemError) -> Int32 {
-        // The lock keeps a concurrent survey from taking the new guard for an orphan.
+        // The lock keeps a concurrent `killOrphans` from mistaking the new guard for an orphan.
         try state.withLock { state throws(SystemError) in
             if state.adoptsOrphans == nil { state.adoptsOrphans = isOwnProgram && beginAdopting(&state.spared) }
             let id = try spawn.start()
@@ -28,7 +31,7 @@ enum GuardRegistry {
         }
     }
 
-    /// Blocks until a guard has ended, and with that has passed on its children.
+    /// Blocks until a guard has exited. By then, the kernel has reparented the guard's children.
     static func waitForEnd(of id: Int32) {
         while waitpid(id, nil, 0) < 0, errno == EINTR {}
         state.withLock { _ = $0.spared.remove(id) }

@@ -2,22 +2,21 @@ import ConclaveLibC
 import ConclaveSystem
 import Synchronization
 
-/// A command that this process runs for the user, with everything that it starts: over when the last of its programs
-/// has ended.
+/// A command that the tool runs for the user, together with all processes that the command starts. The job is over when
+/// the last of these processes has exited.
 ///
-/// Started from a terminal it is in the process group of this tool, as if the user had started it directly: keys such
-/// as Ctrl-C and Ctrl-Z reach both, and everybody else of a pipeline. Elsewhere it has a group of its own, and hears
-/// what this process passes on. ``JobGuard`` looks after it and ends it when this process dies.
+/// On a terminal, the job joins the tool's process group, as if the user had started it directly. Ctrl-C and Ctrl-Z
+/// then reach the tool, the job and the rest of the pipeline. Without a terminal, the job has its own group, and the
+/// tool forwards signals to it. A ``JobGuard`` process supervises the job and terminates it if the tool dies.
 ///
-/// A program that begins a session of its own (`setsid`, a daemon) leaves the job: nobody waits for it and nobody ends
-/// it.
+/// A process that starts its own session (`setsid`, a daemon) leaves the job, and is neither awaited nor terminated.
 package final class Job: Sendable {
     /// How the command ended.
     package enum Ending: Equatable, Sendable {
         case exited(Int32)
         case signalled(Int32)
 
-        /// As shells count.
+        /// The exit status as a shell reports it, which for a signal is 128 plus the signal's number.
         package var status: Int32 {
             switch self {
             case .exited(let status): status
@@ -26,7 +25,8 @@ package final class Job: Sendable {
         }
     }
 
-    /// Whether keys of a terminal reach this process and, in its group, its jobs.
+    /// Whether this process has a controlling terminal. If so, its jobs join its process group to receive keyboard
+    /// signals.
     package static let sharesTerminal: Bool = {
         let terminal = open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC)
         guard terminal >= 0 else { return false }
@@ -43,11 +43,11 @@ package final class Job: Sendable {
     /// Whether ``channel`` can be written to; it is closed when the job is over.
     private let isOpen = Mutex(true)
     private let warn: @Sendable (String) -> Void
-    /// The last request to end that came after the guard had died; 0 if none has.
+    /// The last SIGTERM or SIGINT that could not be forwarded because the guard had died, or 0 if there was none.
     private let undeliveredSignal = Atomic<Int32>(0)
 
     private static let killPauseMilliseconds = 20
-    /// After so many rounds of killing, about two seconds, the user is told that the job may not end.
+    /// After this many rounds of SIGKILL, about two seconds, the user is warned that part of the job may still run.
     private static let patientKillRounds = 100
 
     private init(guardian: Int32, channel: FileDescriptor, warn: @escaping @Sendable (String) -> Void) {
@@ -65,7 +65,7 @@ package final class Job: Sendable {
     ///   - patience: how long the job gets to end by itself if this process dies.
     ///   - hold: the job is stopped before this session's hold window closes.
     ///   - will: the session that the guard closes after the job if this process dies.
-    ///   - console: is told if the guard dies.
+    ///   - console: receives a warning if the guard dies.
     package static func start(
         _ words: [String], environment: [String: String], input: [UInt8]? = nil, tool: String?, patience: Duration,
         hold: JobHold? = nil, will: SessionWill? = nil, console: Console? = nil
@@ -94,9 +94,10 @@ package final class Job: Sendable {
             defer { feed?.leave() }
             spawn.input = feed?.end
             do throws(SystemError) {
-                // The reader may block.
+                // A dedicated thread reads this end of the socket, so it can be blocking.
                 try near.descriptor.setNonBlocking(false)
-                // Before the job exists: this process may be stopped at any moment.
+                // Send the deadlines and the session before the job starts, because this process may be stopped at any
+                // moment afterwards.
                 let orders = (window?.deadlines.orders ?? []) + (will?.orders ?? [])
                 try near.descriptor.writeAll(orders.flatMap(\.bytes))
                 let guardian = try GuardRegistry.start(spawn, isOwnProgram: tool == ProcessEnvironment.executable)
@@ -129,19 +130,19 @@ package final class Job: Sendable {
         return job
     }
 
-    /// Waits until the last program of the job has ended, and tells how the command did. Not affected by cancellation:
-    /// who wants it to end sooner sends a signal.
+    /// Waits until the job's last process has exited, and returns how the command ended. Ignores cancellation; to end
+    /// the job sooner, send it a signal.
     package func ending() async -> Ending { await over.outcome() }
 
-    /// Waits until the command itself has ended; what it started may still work.
+    /// Waits until the command itself has exited. Processes that it started may still be running.
     package func commandEnding() async -> Ending { await command.outcome() }
 
     package var isOver: Bool { over.value != nil }
 
     var hasGuard: Bool { isOpen.withLock(\.self) }
 
-    /// Waits until the job is over, or is being stopped because its hold window is about to close; `true` for the second. Not affected by
-    /// cancellation.
+    /// Returns `true` when the guard starts to stop the job because the session's hold window is about to close, or
+    /// `false` when the job ends first. Ignores cancellation.
     package func becomesOverdue() async -> Bool { await overdue.outcome() }
 
     /// Sends a signal to every program of the job.
@@ -153,14 +154,15 @@ package final class Job: Sendable {
         return await ending()
     }
 
-    /// Who belongs to it now, as far as the system tells: for messages.
+    /// The job's current processes, as far as the system lists them. Used in messages to the user.
     package var programs: [ProcessEntry] {
         JobTree(ProcessTable.read() ?? [], below: guardian, session: getsid(0)).members
     }
 
     private func tell(_ order: JobMessage) {
         isOpen.withLock { isOpen in
-            // Fails when the job is over, or its guard has gone, which the thread notices. Five bytes are not split.
+            // The send fails only if the job is over or the guard has died, and the listening thread notices both. A
+            // message has five bytes, so it is never sent partially.
             if isOpen { _ = Socket(channel).send(order.bytes, from: 0) }
             // A guard that has been stopped would neither read the order nor keep its deadlines.
             if isOpen, case .stop = order { kill(guardian, SIGCONT) }
@@ -170,9 +172,9 @@ package final class Job: Sendable {
         }
     }
 
-    // MARK: The thread
+    // MARK: The listening thread
 
-    /// Takes the guard's reports until it ends.
+    /// Reads the guard's reports until the guard exits, and then publishes the job's result.
     private func listen() {
         var received: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 64)
@@ -239,7 +241,7 @@ package final class Job: Sendable {
 }
 
 extension Duration {
-    /// Milliseconds, rounded down; a large number for what is too long to count.
+    /// The duration in milliseconds, rounded down, or `Int64.max` on overflow.
     var wholeMilliseconds: Int64 {
         let (seconds, attoseconds) = components
         let (milliseconds, overflow) = seconds.multipliedReportingOverflow(by: 1_000)

@@ -1,11 +1,11 @@
 import ConclaveLibC
 
-/// What the key Ctrl-Z asks for.
+/// Suspends the process, as Ctrl-Z does in a shell.
 enum JobControl {
-    /// Stops this process and the others of its group, for instance of the same pipeline; returns when it goes on.
+    /// Stops this process and the rest of its process group, such as a pipeline. Returns when the process is resumed.
     ///
-    /// A signal to the group reaches this process through any of its threads, at any time, and may be blocked in the one that
-    /// sent it. So it is left out of that and stops itself by the signal that cannot be blocked.
+    /// A signal to the group could reach this process on any thread and with a delay. So this process ignores the
+    /// group's SIGTSTP, and stops itself with SIGSTOP, which cannot be blocked.
     static func stop() {
         signal(SIGTSTP, SIG_IGN)
         kill(0, SIGTSTP)

@@ -4,30 +4,30 @@ import ConclaveLibC
 import ConclaveSystem
 import Synchronization
 
-/// The process between this tool and a command that it runs. It knows when the last program of the job has ended, and
-/// ends them all when the tool dies, however it dies (`kill -9`, out of memory). Then it closes the tool's session, if
-/// ``WillMachine`` allows that.
+/// The supervisor process between the tool and a command that it runs. The guard reports when the job's last process
+/// has exited. If the tool dies for any reason (`kill -9`, out of memory), the guard terminates the job, and then
+/// closes the tool's session if ``WillMachine`` allows that.
 ///
 /// ```
 /// conclave lock ──socket── job-guard ── nightly.sh ── import.py
 /// ```
 ///
-/// The socket ends with the tool. On Linux the guard becomes the parent of programs whose own parent has ended. It is
-/// in a group of its own and ignores what others end by. ``JobRoster`` says who belongs to the job. If the guard
-/// itself dies, the kernel kills the command, and the tool ends the rest; see ``GuardRegistry``.
+/// The guard detects the tool's death by the end of the socket. On Linux, it adopts the job's orphaned processes. It
+/// has its own process group and ignores the usual termination signals. ``JobRoster`` decides which processes belong to
+/// the job. If the guard itself dies, Linux kills the command and the tool kills the rest; see ``GuardRegistry``.
 package enum JobGuard {
-    /// What it is called in lists of processes: not like the tool, so that `killall -9 conclave` leaves it to do its
-    /// work.
+    /// The guard's process name. It differs from the tool's, so that `killall -9 conclave` does not kill the guard.
     package static let name = "job-guard"
 
-    /// The guard ends so long after it has begun to close a session, whatever it waits for: a key file may be a pipe.
+    /// The guard exits this long after it starts to close a session, even if it is blocked, for example on a key file
+    /// that is a pipe.
     private static let closingLimitMilliseconds = 10_000
 
-    /// What the tool tells its guard on the command line, before the program and its words.
+    /// The guard's own command-line arguments, which precede the job's program and arguments.
     struct Settings {
-        /// The guard's end of the socket, which it has under the same number.
+        /// The guard's end of the socket, which it inherits under the same descriptor number.
         var channel: FileDescriptor
-        /// How long the job gets to end once the tool has gone.
+        /// The grace period in which the job may exit after the tool has died.
         var patienceMilliseconds: Int64
         /// The process group of the tool, and whether the command joins it or leads one of its own.
         var outerGroup: Int32
@@ -59,8 +59,8 @@ package enum JobGuard {
         }
     }
 
-    /// Whether this process was started as a guard, and then is one until the job is over.
-    /// - Returns: its exit status; `nil` if the command line asks for something else.
+    /// If the command line starts this process as a guard, supervises the job until it is over.
+    /// - Returns: the guard's exit status, or `nil` if this process is not a guard.
     package static func runIfAsked() async -> Int32? {
         let arguments = ProcessEnvironment.arguments
         guard let settings = Settings(arguments) else { return nil }
@@ -82,7 +82,8 @@ package enum JobGuard {
             ThreadHandle.pause(milliseconds: closingLimitMilliseconds)
             _exit(ExitCode.unreachable)
         }
-        // Whoever reads the tool's error output to its end must not wait for the servers.
+        // Release standard error, so that a program that reads it to the end need not wait while the servers are
+        // contacted.
         let nothing = try FileDescriptor.reserve()
         dup2(nothing.rawValue, 2)
         nothing.close()
@@ -90,7 +91,7 @@ package enum JobGuard {
     }
 }
 
-/// The shell around ``JobMachine``: the socket, the children, the clock.
+/// The driver of ``JobMachine``. It connects the state machine to the socket, the child processes and the clock.
 private final class GuardedJob {
     private let settings: JobGuard.Settings
     private let command: Int32
@@ -99,7 +100,7 @@ private final class GuardedJob {
     private var will = WillMachine()
     private var received: [UInt8] = []
 
-    /// Starts the command; `nil` if it cannot be run, which has been reported then.
+    /// Starts the command. If that fails, reports the error to the tool and returns `nil`.
     init?(_ settings: JobGuard.Settings, _ spawn: Spawn) throws(SystemError) {
         self.settings = settings
         machine = JobMachine(patienceMilliseconds: settings.patienceMilliseconds)
@@ -124,7 +125,7 @@ private final class GuardedJob {
         try? channel.writeAll(JobMessage.started(command).bytes)
     }
 
-    /// A file that the system does not know how to execute is a script of the shell, as everywhere.
+    /// Starts the program. Like a shell, it runs a file of unknown executable format as a script with `/bin/sh`.
     private static func start(_ spawn: Spawn) throws(SystemError) -> Int32 {
         do {
             return try spawn.startTiedToThisThread()
@@ -137,8 +138,8 @@ private final class GuardedJob {
         }
     }
 
-    /// Returns when the job is over; ends it if it cannot be attended to.
-    /// - Returns: the session that is to be closed now.
+    /// Supervises the job until it is over, and kills the job if supervision fails.
+    /// - Returns: the session to close now, if any.
     func attend() throws(SystemError) -> SessionWill? {
         do {
             try leaveFiles()
@@ -149,7 +150,8 @@ private final class GuardedJob {
         }
     }
 
-    /// Gives up the standard input and output, so that others see the end of a pipe when the job closes it.
+    /// Redirects the guard's standard input and output to /dev/null, so that the guard does not keep a pipe open after
+    /// the job has closed it.
     private func leaveFiles() throws(SystemError) {
         let nothing = try FileDescriptor.reserve()
         dup2(nothing.rawValue, 0)
@@ -176,7 +178,8 @@ private final class GuardedJob {
         while true {
             var deadline = machine.deadline
             if machine.isOver {
-                // Without adoption nobody can tell that all of the job has gone.
+                // A guard that cannot adopt orphans cannot be sure that the whole job has exited, so it must not close
+                // the session.
                 guard roster.adoptsOrphans else { return nil }
                 switch will.verdict(now: SystemClock.now()) {
                 case .wait(let moment): deadline = moment
@@ -206,7 +209,7 @@ private final class GuardedJob {
         return machine.commandEnded(signal == 0 ? .exited(end.status >> 8 & 0xFF) : .signalled(signal), now: now)
     }
 
-    /// Takes the tool's orders; `false` when it has gone.
+    /// Reads and handles the tool's messages. Returns `false` once the socket to the tool is closed or broken.
     private func listen() -> Bool {
         var buffer = [UInt8](repeating: 0, count: 256)
         let result = buffer.withUnsafeMutableBytes { settings.channel.read(into: $0) }
@@ -237,7 +240,7 @@ private final class GuardedJob {
                     kill(-$0, 0) == 0 || errno == EPERM
                 }
                 perform(machine.looked(isAnybodyLeft: isAnybodyLeft, now: SystemClock.now()))
-            // A tool that has gone misses nothing.
+            // A write error can be ignored, because it means that the tool has died and needs no report.
             case .report(let message): try? settings.channel.writeAll(message.bytes)
             }
         }
@@ -245,7 +248,7 @@ private final class GuardedJob {
 
     private func send(_ signal: Int32, isLast: Bool) {
         var told: Set<Int32> = []
-        // Looks again for what was started meanwhile; each round finds less.
+        // Repeat, to reach processes that the job started after the process table was read.
         for _ in 0..<8 {
             let new = roster.recipients(among: ProcessTable.read(), isLast: isLast).filter { told.insert($0).inserted }
             if new.isEmpty { return }
@@ -254,7 +257,8 @@ private final class GuardedJob {
     }
 }
 
-/// What the thread that waits for children hands over.
+/// Passes the exit statuses of children from the reaping thread to the main loop. A `nil` entry means that no child is
+/// left.
 private final class EndBox: Sendable {
     typealias End = (id: Int32, status: Int32)?
 

@@ -1,7 +1,7 @@
 import ConclaveLibC
 import ConclaveSystem
 
-/// Where the program of a command is.
+/// Locates the executable file of a command.
 enum ProgramPath {
     private static let usualPath = "/usr/local/bin:/usr/bin:/bin"
 
@@ -30,7 +30,7 @@ enum ProgramPath {
         )
     }
 
-    /// For commands that run much later: throws now what starting them would throw then.
+    /// Checks in advance that a command can be started, so that a command that runs much later fails early.
     static func check(_ words: [String], along path: String?) throws(ToolFailure) {
         let program = try find(ProcessEnvironment.words(words)[0], along: path)
         guard isFile(program), isAccessible(program, X_OK) else {
@@ -53,7 +53,7 @@ enum ProgramPath {
     }
 
     private static func withText<R>(_ path: [UInt8], _ body: (UnsafePointer<CChar>) -> R) -> R {
-        // The array is never empty.
+        // The array holds at least the terminating zero, so `baseAddress` is not null.
         (path.map { CChar(bitPattern: $0) } + [0]).withUnsafeBufferPointer { body($0.baseAddress!) }
     }
 }

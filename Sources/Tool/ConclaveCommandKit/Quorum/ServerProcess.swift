@@ -3,12 +3,12 @@ import ConclaveLibC
 import ConclaveSystem
 import Synchronization
 
-/// One server of `conclave quorum` as a process, in a group of its own so that a key pressed at the terminal does not reach it.
+/// One server process of `conclave quorum`. It has its own process group, so that keyboard signals do not reach it.
 ///
-/// What it writes goes into a file and, line by line, to whoever listens. It is ended when this process dies, however it dies
-/// (Linux only; see ``GuardedExec``).
+/// The server's output goes to a log file and, line by line, to a callback. The server gets SIGTERM if this process
+/// dies for any reason; see ``GuardedExec``.
 final class ServerProcess: Sendable {
-    /// How much of the output is kept for messages.
+    /// How many of the last output lines are kept for error messages.
     private static let lastLineCount = 8
 
     let id: Int32
@@ -18,8 +18,8 @@ final class ServerProcess: Sendable {
 
     /// - Parameters:
     ///   - words: the program and its arguments.
-    ///   - guardian: the path of this tool; `nil` starts the program without its help.
-    ///   - logPath: the file that the output is appended to, without the reports.
+    ///   - guardian: the path of this tool, for ``GuardedExec``; `nil` starts the program directly.
+    ///   - logPath: the file that receives the output, except for ``ServerReport`` lines.
     init(
         _ words: [String], guardian: String?, logPath: String, onLine: @escaping @Sendable (String) -> Void,
         onReport: @escaping @Sendable (ServerReport) -> Void
@@ -33,7 +33,7 @@ final class ServerProcess: Sendable {
         }
         let pipe = try FileDescriptor.pipe()
         do throws(SystemError) {
-            // Neither side is prepared for "not now".
+            // Neither the reading thread nor the child expects EAGAIN, so both ends must block.
             try pipe.read.setNonBlocking(false)
             try pipe.write.setNonBlocking(false)
             child = try ChildProcess(
@@ -50,7 +50,7 @@ final class ServerProcess: Sendable {
             _ = try ThreadHandle(name: "server output") {
                 Self.read(pipe.read) { line in
                     if let report = ServerReport(line: line) { return onReport(report) }
-                    // A full disk is no reason to stop listening.
+                    // Keep reading the server's output even if the log cannot be written, as on a full disk.
                     try? log.writeAll(ByteText.bytes(line + "\n"))
                     lastLines.add(line)
                     onLine(line)
@@ -67,11 +67,11 @@ final class ServerProcess: Sendable {
 
     func signal(_ signal: Signal) {
         child.signal(signal)
-        // One that was stopped would not hear it.
+        // A stopped process would not act on the signal, so resume it.
         child.signal(.resume)
     }
 
-    /// Waits for its end, and until everything that it wrote has been read. Not affected by cancellation.
+    /// Waits until the server has exited and all of its output has been read. Ignores cancellation.
     func ending() async -> (status: ExitStatus, lastLines: [String]) {
         let status = await child.wait()
         await isDrained.outcome()

@@ -7,10 +7,10 @@ import ConclaveSystem
 struct ServiceNotifier: Sendable {
     static let variable = "NOTIFY_SOCKET"
 
-    /// A path, or `@` and a name in Linux's abstract namespace.
+    /// The address of systemd's socket: a path, or `@` followed by a name in Linux's abstract namespace.
     let address: String
 
-    /// Sends lines such as `READY=1` in one datagram. Waits at most a second for room.
+    /// Sends lines such as `READY=1` in one datagram. Waits at most a second if the socket's buffer is full.
     func send(_ state: String) throws(SystemError) {
         var (target, name) = (sockaddr_un(), Array(address.utf8))
         let room = MemoryLayout.size(ofValue: target.sun_path)
@@ -20,7 +20,7 @@ struct ServiceNotifier: Sendable {
         if address.hasPrefix("@") { name[0] = 0 }
         target.sun_family = sa_family_t(AF_UNIX)
         withUnsafeMutableBytes(of: &target.sun_path) { $0.copyBytes(from: name) }
-        // Zeros behind an abstract name would be a part of it.
+        // Pass the exact length, because trailing zero bytes would count as part of an abstract name.
         let length = socklen_t(MemoryLayout<sockaddr_un>.size - room + name.count)
         #if canImport(Glibc)
         let number = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)

@@ -1,9 +1,9 @@
 import ConclaveLibC
 import ConclaveSystem
 
-/// The lines of earlier shells: `~/.conclave_history`, one line each, readable by its owner only.
+/// The shell's command history in `~/.conclave_history`, with one command per line. Only its owner can read the file.
 ///
-/// A history that cannot be read or written is no reason to disturb anybody: the shell then works without.
+/// Errors are not reported. If the file cannot be read or written, the shell works without it.
 struct HistoryFile: Sendable {
     private let path: String
 
@@ -12,13 +12,13 @@ struct HistoryFile: Sendable {
         path = home + "/.conclave_history"
     }
 
-    /// The newest lines.
+    /// Returns the most recent commands, oldest first.
     func load() -> [String] {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         let file = FileDescriptor(rawValue: descriptor)
         defer { file.close() }
-        // Only the end matters; the file grows by what is typed.
+        // Read only the end of the file, because it grows with every command and is never trimmed.
         let size = lseek(descriptor, 0, SEEK_END)
         lseek(descriptor, max(0, size - Self.readLimit), SEEK_SET)
         var bytes: [UInt8] = []
@@ -35,12 +35,12 @@ struct HistoryFile: Sendable {
         guard descriptor >= 0 else { return }
         let file = FileDescriptor(rawValue: descriptor)
         defer { file.close() }
-        // A line that cannot be kept is lost; the shell goes on.
+        // If the write fails, the line is missing from the history and the shell continues.
         try? file.writeAll(Array((line + "\n").utf8))
     }
 
     private static let readLimit: off_t = 1 << 20
 
-    /// Whether a line may be written down: credentials may not.
+    /// Whether a line may be saved. Lines with `addauth` may not, because they contain credentials.
     static func isSafe(_ line: String) -> Bool { !line.contains("addauth") }
 }

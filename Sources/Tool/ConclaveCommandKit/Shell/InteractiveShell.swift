@@ -3,18 +3,18 @@ import ConclaveCore
 import ConclaveLibC
 import ConclaveSystem
 
-/// The shell at a terminal: one loop takes keys, events and finished commands in turn and owns the screen.
+/// The shell on a terminal. A single loop owns the screen and handles keys, events and finished commands one at a time.
 package struct InteractiveShell {
-    /// What may happen while the shell waits.
+    /// The events that the shell's loop handles.
     private enum Input: Sendable {
         case bytes([UInt8]?)
-        /// Text that no command has asked for.
+        /// A message that arrives independently of any command, such as a watch event.
         case report(String)
         case stateChanged
         case finished(ShellSession.Outcome)
         case candidates([String], typed: String, range: Range<Int>, line: String)
         case interrupted
-        /// The terminal has another size, or the process goes on after it was stopped.
+        /// The terminal was resized, or the process was resumed after being stopped.
         case terminalChanged
     }
 
@@ -42,18 +42,18 @@ package struct InteractiveShell {
         editor = LineEditor(history: LineHistory(historyFile?.load() ?? []))
     }
 
-    /// Runs until the user has had enough.
+    /// Runs the shell until the user quits, and returns the exit status.
     package mutating func run(_ context: ToolContext) async throws -> Int32 {
         do { try TerminalMode.makeRaw() } catch { throw ToolFailure("the terminal cannot be set up: \(error)") }
         defer { TerminalMode.restore() }
         let send = send
         let keyboard = Task {
-            // A terminal that cannot be read has been hung up.
+            // A read error means that the terminal has hung up, so treat it as the end of input.
             while let bytes = try? await StandardInput.next() { send.yield(.bytes(bytes)) }
             send.yield(.bytes(nil))
         }
         defer { keyboard.cancel() }
-        // Without them the line is drawn anew at the next key.
+        // If these handlers cannot be installed, the line is still redrawn at the next key press.
         try? Signals.handle([.windowChanged, .resume]) { _ in send.yield(.terminalChanged) }
         defer { Signals.restoreDefault([.windowChanged, .resume]) }
         return await context.interrupts.handled(by: { _ in send.yield(.interrupted) }) { await loop() }
@@ -97,13 +97,13 @@ package struct InteractiveShell {
                 running = nil
                 return await end(ExitCode.success)
             case .candidates(let candidates, let typed, let range, let line):
-                // The user has typed on: the answer is of no use any more.
+                // Discard the completions if the user has edited the line or started a command since requesting them.
                 guard line == editor.line, running == nil else { continue }
                 await complete(candidates, typed: typed, range: range)
             case .interrupted:
                 return await end(ExitCode.signal(SIGTERM))
             case .terminalChanged:
-                // Whoever stopped the process may have changed the modes of the terminal.
+                // The user's shell may have changed the terminal's mode while this process was stopped.
                 TerminalMode.restore()
                 try? TerminalMode.makeRaw()
                 await redraw()
@@ -118,7 +118,7 @@ package struct InteractiveShell {
         return status
     }
 
-    /// Runs something in the background while keys go on arriving.
+    /// Runs a command in a separate task, so that the loop can keep receiving keys.
     private mutating func start(_ body: @escaping @Sendable () async -> ShellSession.Outcome) {
         let send = send
         running = Task { send.yield(.finished(await body())) }
@@ -126,7 +126,7 @@ package struct InteractiveShell {
 
     // MARK: Keys
 
-    /// - Returns: `false` when the shell is to end.
+    /// Handles keys, or buffers them while a command runs. Returns `false` if the shell should exit.
     private mutating func take(_ keys: [Key]) async -> Bool {
         for (index, key) in keys.enumerated() {
             if let running {
@@ -179,12 +179,12 @@ package struct InteractiveShell {
         "\r" + prompt.text + DataText.text(Array(line.utf8), forTerminal: true) + "\u{1B}[K"
     }
 
-    /// Ctrl-Z: hands the terminal back to the user's shell until it says to go on.
+    /// Handles Ctrl-Z: restores the terminal and stops this process until the user's shell resumes it.
     private mutating func suspend() async {
         erase()
         TerminalMode.restore()
         JobControl.stop()
-        // The signal that lets it go on arrives as `terminalChanged`.
+        // SIGCONT arrives as the input `terminalChanged`, which turns raw mode on again.
     }
 
     // MARK: Completion
@@ -199,7 +199,7 @@ package struct InteractiveShell {
         case .children(let parent, let prefix, let range):
             let typed = NodePath.text(of: prefix, below: parent)
             let (session, send) = (session, send)
-            // Answers arrive as inputs; the editor stays usable while a slow server thinks.
+            // The reply arrives as an input to the loop, so the editor stays usable while a slow server responds.
             Task {
                 let names = await session.childNames(of: parent)
                 let paths = ShellCompletion.paths(names, of: parent, prefix: prefix)

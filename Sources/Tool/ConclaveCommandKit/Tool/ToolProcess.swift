@@ -4,7 +4,8 @@ import ConclaveSystem
 
 /// The tool as a process: its command line, environment, signals and exit status.
 package enum ToolProcess {
-    /// What asks the tool to end. A signal that was ignored when it was started stays so: that is how `nohup` works.
+    /// The signals that ask the tool to exit. A signal that was ignored at start-up stays ignored, which `nohup` relies
+    /// on.
     private static let requests: [Signal] = [.interrupt, .terminate, .hangUp, .quit, .user1, .user2]
 
     /// Runs what the command line asks for and ends the process.
@@ -12,14 +13,15 @@ package enum ToolProcess {
         FileDescriptor.holdStandard()
         let arguments = ProcessEnvironment.arguments
         guard !arguments.isEmpty else {
-            // The status tells of the failure if this cannot be written.
+            // If the message cannot be written, the exit status still reports the failure.
             try? FileDescriptor.standardError.writeAll(
                 Array("\(Tool.name): cannot read its command line: mount /proc\n".utf8))
             exit(ExitCode.failed)
         }
         let words = Array(arguments.dropFirst())
         if let status = await JobGuard.runIfAsked() ?? GuardedExec.run(words) { exit(status) }
-        // Both would end the process before it could give back what it has not delivered.
+        // On a failed write, these signals would kill the process before it could put back undelivered data, such as a
+        // queue item.
         Signals.ignore([.brokenPipe, .fileTooLarge])
         let environment = ProcessEnvironment.all
         let console = Console.standard(environment: environment)
@@ -27,7 +29,7 @@ package enum ToolProcess {
             TerminalMode.restore()
             Signals.end(by: Signal(rawValue: signal))
         }
-        // Without the handlers signals end the process at once, which is what the system does anyway.
+        // If the handlers cannot be installed, these signals keep their default action and terminate the process.
         try? Signals.handleWithSource(requests.filter { !Signals.ignoredAtStart.contains($0) }) { signal, isKey in
             interrupts.deliver(signal.rawValue, isKey: isKey)
             if interrupts.received != nil { endIfBlocked(console) { interrupts.endNow(by: signal.rawValue) } }
@@ -36,15 +38,16 @@ package enum ToolProcess {
             console: console, environment: environment, interrupts: interrupts,
             executable: ProcessEnvironment.executable)
         let status = await Tool(context: context).run(ProcessEnvironment.rawArguments.dropFirst().map(ByteText.text))
-        // Loops and supervisors look at how a process has ended, not only at a number.
+        // Terminate by the signal itself, because shell loops and supervisors distinguish that from an exit code.
         let signal = interrupts.last ?? (console.failure.value == .brokenPipe ? SIGPIPE : nil)
         if let signal, status == ExitCode.signal(signal) { Signals.end(by: Signal(rawValue: signal)) }
         exit(status)
     }
 
-    /// A write that waits for its reader cannot be cancelled, so the command would never come to clean up.
+    /// Calls `end` if one write to the console stays blocked for a second. Such a write cannot be cancelled, so the
+    /// command would never reach its cleanup.
     private static func endIfBlocked(_ console: Console, _ end: @escaping @Sendable () -> Void) {
-        // Without the thread it takes a second signal.
+        // If the thread cannot start, the user needs a second signal to end a blocked tool.
         _ = try? ThreadHandle(name: "blocked output") {
             while true {
                 let before = console.blockedWrite

@@ -1,5 +1,6 @@
 import CConclavePlatform
 import ConclaveLibC
+import Synchronization
 
 /// The descriptor number of an open file, socket or pipe. The value does not own the descriptor.
 ///
@@ -123,18 +124,11 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
 
     /// Creates a pipe whose ends are both non-blocking and closed on exec.
     package static func pipe() throws(SystemError) -> (read: FileDescriptor, write: FileDescriptor) {
-        var ends: (Int32, Int32) = (-1, -1)
-        let result = withUnsafeMutableBytes(of: &ends) { raw in
-            // A tuple of two Int32 has the layout of the array that pipe(2) fills.
-            raw.withMemoryRebound(to: Int32.self) { systemPipe($0.baseAddress!) }
-        }
-        guard result == 0 else { throw SystemError("pipe") }
-        let pair = (read: FileDescriptor(rawValue: ends.0), write: FileDescriptor(rawValue: ends.1))
+        let ends = openClosedOnExec { _ = ConclaveLibC.pipe(&$0) }
+        guard ends[0] >= 0 else { throw SystemError("pipe") }
+        let pair = (read: FileDescriptor(rawValue: ends[0]), write: FileDescriptor(rawValue: ends[1]))
         do throws(SystemError) {
-            for end in [pair.read, pair.write] {
-                try end.setNonBlocking()
-                try end.setCloseOnExec()
-            }
+            for end in [pair.read, pair.write] { try end.setNonBlocking() }
         } catch {
             pair.read.close()
             pair.write.close()
@@ -142,13 +136,24 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
         }
         return pair
     }
+
+    /// Makes a system call that has no close-on-exec flag, and sets that flag before ``Spawn`` can start a process.
+    ///
+    /// - Parameter open: stores one or two new descriptors in an array of two. It must not block.
+    /// - Returns: that array. If the call failed, the first element is -1 and `errno` says why.
+    static func openClosedOnExec(_ open: (inout [Int32]) -> Void) -> [Int32] {
+        var numbers: [Int32] = [-1, -1]
+        errno = Spawn.lock.withLock { _ in
+            open(&numbers)
+            // F_SETFD fails only for a descriptor that is not open.
+            for number in numbers where number >= 0 { _ = fcntl(number, F_SETFD, FD_CLOEXEC) }
+            return errno
+        }
+        return numbers
+    }
 }
 
 private func systemClose(_ number: Int32) -> Int32 { close(number) }
-
-private func systemPipe(_ ends: UnsafeMutablePointer<Int32>) -> Int32 {
-    ConclaveLibC.pipe(ends)
-}
 
 /// The result of one read or write. It is not an error type, because EAGAIN is normal on a non-blocking descriptor.
 package enum TransferResult: Equatable, Sendable {

@@ -1,5 +1,6 @@
 import CConclavePlatform
 import ConclaveLibC
+import Synchronization
 
 /// The settings for starting a process with posix_spawnp(3). The child ignores the signals that were ignored when this
 /// process started. All other signals have their default action, and none is blocked.
@@ -28,6 +29,12 @@ package struct Spawn: Sendable {
     package var output: FileDescriptor?
     /// A descriptor that the child inherits under the same number, even though it is marked close-on-exec.
     package var shared: FileDescriptor?
+
+    /// Held while a process is being started, and while a new descriptor is not yet marked close-on-exec.
+    ///
+    /// Darwin's `POSIX_SPAWN_CLOEXEC_DEFAULT` is no substitute, because it would also close the descriptors that the
+    /// user's shell passes to a job, such as `3>file`.
+    static let lock = Mutex(())
 
     package init(_ program: [UInt8], _ arguments: [[UInt8]], environment: [[UInt8]]) {
         self.program = program
@@ -88,9 +95,11 @@ package struct Spawn: Sendable {
         let environment = CStrings(environment)
         defer { for strings in [name, arguments, environment] { strings.free() } }
         var processID: pid_t = 0
-        let result = posix_spawnp(
-            // `name` holds exactly one string, so its first pointer is not null.
-            &processID, name.pointers[0]!, &actions, &attributes, arguments.pointers, environment.pointers)
+        let result = Self.lock.withLock { _ in
+            posix_spawnp(
+                // `name` holds exactly one string, so its first pointer is not null.
+                &processID, name.pointers[0]!, &actions, &attributes, arguments.pointers, environment.pointers)
+        }
         guard result == 0 else { throw SystemError("posix_spawn", errno: Errno(rawValue: result)) }
         return processID
     }
@@ -111,7 +120,9 @@ package struct Spawn: Sendable {
             case .existing(let id): id
             }
         let ignored = Signals.ignoredAtStart.reduce(UInt32(0)) { $0 | UInt32(1) << $1.rawValue }
-        let result = conclave_spawn_tied(name.pointers[0], arguments.pointers, environment.pointers, groupID, ignored)
+        let result = Self.lock.withLock { _ in
+            conclave_spawn_tied(name.pointers[0], arguments.pointers, environment.pointers, groupID, ignored)
+        }
         guard result > 0 else { throw SystemError("execve", errno: Errno(rawValue: -result)) }
         return result
         #else

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveLibC
+import Synchronization
 
 extension Socket {
     /// Makes one recv(2) call, retrying if a signal interrupts it.
@@ -52,8 +53,13 @@ extension Socket {
     /// A child process that is just starting has a copy of every descriptor until it calls exec. A plain close would
     /// leave the port in use until then.
     package func stopListening() {
+        #if canImport(Darwin)
+        // Darwin cannot shut down a listening socket, so wait until no child process is being started.
+        Spawn.lock.withLock { _ in close() }
+        #else
         _ = shutdown(descriptor.rawValue, Int32(SHUT_RDWR))
         close()
+        #endif
     }
 
     /// Sets SO_LINGER to 0 and closes: the peer gets a reset, and what was not sent is dropped.

@@ -31,7 +31,7 @@ package struct Socket: Hashable, Sendable {
     package static func stream(_ family: SocketAddress.Family) throws(SystemError) -> Socket {
         let domain = family == .ipv4 ? AF_INET : AF_INET6
         #if canImport(Darwin)
-        let number = socket(domain, SOCK_STREAM, 0)
+        let number = FileDescriptor.openClosedOnExec { $0[0] = socket(domain, SOCK_STREAM, 0) }[0]
         #elseif canImport(Glibc)
         let type = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_NONBLOCK.rawValue) | Int32(SOCK_CLOEXEC.rawValue)
         let number = socket(domain, type, 0)
@@ -48,7 +48,6 @@ package struct Socket: Hashable, Sendable {
 
     /// socketpair(2): two connected local stream sockets.
     package static func pair() throws(SystemError) -> (Socket, Socket) {
-        var ends: [Int32] = [-1, -1]
         #if canImport(Darwin)
         let type = SOCK_STREAM
         #elseif canImport(Glibc)
@@ -56,7 +55,8 @@ package struct Socket: Hashable, Sendable {
         #else
         let type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC
         #endif
-        guard socketpair(AF_UNIX, type, 0, &ends) == 0 else { throw SystemError("socketpair") }
+        let ends = FileDescriptor.openClosedOnExec { _ = socketpair(AF_UNIX, type, 0, &$0) }
+        guard ends[0] >= 0 else { throw SystemError("socketpair") }
         let pair = (Socket(FileDescriptor(rawValue: ends[0])), Socket(FileDescriptor(rawValue: ends[1])))
         #if canImport(Darwin)
         try pair.0.prepareOnDarwin()
@@ -132,7 +132,13 @@ package struct Socket: Hashable, Sendable {
         let number = descriptor.rawValue
         while true {
             #if canImport(Darwin)
-            let (accepted, address) = SocketAddress.filled { ConclaveLibC.accept(number, $0, $1) }
+            let (accepted, address) = SocketAddress.filled { address, length in
+                // Tests use blocking listeners, which must not wait for a client with the spawn lock held.
+                guard fcntl(number, F_GETFL) & O_NONBLOCK != 0 else {
+                    return ConclaveLibC.accept(number, address, length)
+                }
+                return FileDescriptor.openClosedOnExec { $0[0] = ConclaveLibC.accept(number, address, length) }[0]
+            }
             #else
             let (accepted, address) = SocketAddress.filled { conclave_accept(number, $0, $1) }
             #endif

@@ -137,4 +137,49 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
             listener.close()
         }
     }
+
+    /// Each kind of listener, with the hosts whose exact address it occupies.
+    private static let listeners: [(host: String, onlyIPv6: Bool, occupies: Set<String>)] = [
+        ("127.0.0.1", false, ["127.0.0.1"]), ("0.0.0.0", false, ["0.0.0.0"]), ("::1", true, ["::1"]),
+        ("::", true, ["::"]), ("::", false, ["::", "0.0.0.0"]),
+    ]
+
+    @Test("A second listener is refused exactly if its address overlaps the first", arguments: 0..<5, 0..<5)
+    func overlap(firstIndex: Int, secondIndex: Int) throws {
+        let (first, second) = (Self.listeners[firstIndex], Self.listeners[secondIndex])
+        // Binding both families finds a port that is free in both, and on Linux keeps it from other tests.
+        let reservation = try Socket.bound(to: .any6(port: 0))
+        let port = try #require(reservation.localAddress).port
+        #if os(Linux)
+        defer { reservation.close() }
+        #else
+        reservation.stopListening()
+        #endif
+        let taken = try #require(SocketAddress(host: first.host, port: port))
+        let wanted = try #require(SocketAddress(host: second.host, port: port))
+        let checked = [wanted] + Socket.addresses(overlapping: wanted, onlyIPv6: second.onlyIPv6)
+        let overlaps = checked.contains { first.occupies.contains($0.host) }
+        do throws(SystemError) {
+            let listener = try Socket.listen(on: taken, onlyIPv6: first.onlyIPv6)
+            defer { listener.close() }
+            try Socket.listen(on: wanted, onlyIPv6: second.onlyIPv6).close()
+            #expect(!overlaps)
+        } catch {
+            // Many containers have no ::1.
+            #expect(error.errno.isAddressMissing || overlaps && error.errno == .addressInUse)
+        }
+    }
+
+    @Test("The check for overlapping addresses finds a listener, but not the connections that it leaves behind")
+    func overlapCheck() throws {
+        let (client, server, listener) = try connectedPair()
+        defer { for socket in [client, server] { socket.close() } }
+        let wildcard = SocketAddress.any(port: try #require(listener.localAddress).port)
+        let error = #expect(throws: SystemError.self) {
+            try Socket.requireNoListener(overlapping: wildcard, onlyIPv6: false)
+        }
+        #expect(error == SystemError("bind \(wildcard)", errno: .addressInUse))
+        listener.stopListening()
+        try Socket.requireNoListener(overlapping: wildcard, onlyIPv6: false)
+    }
 }

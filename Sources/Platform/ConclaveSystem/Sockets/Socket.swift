@@ -92,6 +92,9 @@ package struct Socket: Hashable, Sendable {
     package static func listen(
         on address: SocketAddress, backlog: Int32 = 1024, onlyIPv6: Bool = false
     ) throws(SystemError) -> Socket {
+        #if canImport(Darwin)
+        try requireNoListener(overlapping: address, onlyIPv6: onlyIPv6)
+        #endif
         let made = try bound(to: address, onlyIPv6: onlyIPv6)
         guard systemListen(made.descriptor.rawValue, backlog) == 0 else {
             let error = SystemError("listen \(address)")

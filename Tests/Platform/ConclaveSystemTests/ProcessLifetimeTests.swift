@@ -26,4 +26,25 @@ import Testing
         let (numbers, error) = (FileDescriptor.openClosedOnExec { $0[0] = dup(-1) }, errno)
         #expect(numbers == [-1, -1] && error == EBADF)
     }
+
+    @Test("A process notices that its parent has changed, and does not act before that")
+    func parentExit() async throws {
+        let answers = Mutex<[Int32]>([7, 7, 1])
+        let unread = OneShot<Int>()
+        try ParentProcess.onExit(of: 7, currentParent: { answers.withLock { $0.removeFirst() } }) {
+            unread.fire(answers.withLock { $0.count })
+        }
+        #expect(try await unread.wait() == 0)
+    }
+
+    @Test("A stopped child has not ended, and can still be signalled")
+    func stoppedChild() async throws {
+        let child = try ChildProcess(["sleep", "60"])
+        #expect(child.signal(.stop))
+        var information = siginfo_t()
+        #expect(waitid(P_PID, id_t(child.processID), &information, WSTOPPED | WNOWAIT) == 0)
+        #expect(child.status == nil)
+        #expect(child.signal(.kill))
+        #expect(await child.wait() == .signalled(.kill))
+    }
 }

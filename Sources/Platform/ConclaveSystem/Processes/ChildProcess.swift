@@ -93,7 +93,13 @@ package final class ChildProcess: Sendable {
     private static func reap(_ processID: Int32, _ outcome: Outcome) {
         var info = siginfo_t()
         // Wait without reaping the child, so that its process id stays reserved until the lock is held.
-        while waitid(P_PID, id_t(processID), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
+        while waitid(P_PID, id_t(processID), &info, WEXITED | WNOWAIT) == 0
+            ? info.si_code == CLD_STOPPED : errno == EINTR
+        {
+            // Darwin also reports a child that is merely stopped. Reaping it would block with the lock held, and then
+            // no signal could resume it. Source: xnu, `waitid_nocancel` and the kernel's value of `WSTOPPED`.
+            ThreadHandle.pause(milliseconds: 20)
+        }
         let (status, waiters) = outcome.state.withLock { state in
             var number: Int32 = 0
             while waitpid(processID, &number, 0) < 0, errno == EINTR {}

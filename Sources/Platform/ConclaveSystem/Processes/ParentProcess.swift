@@ -14,6 +14,20 @@ package enum ParentProcess {
         #endif
     }
 
+    /// Calls `action` once, on a new thread, soon after `parent` has stopped being the parent of this process.
+    ///
+    /// This replaces the parent-death signal on systems that lack it. It polls five times a second.
+    /// - Parameter currentParent: replaced by tests.
+    package static func onExit(
+        of parent: Int32, currentParent: @escaping @Sendable () -> Int32 = { id },
+        _ action: @escaping @Sendable () -> Void
+    ) throws(SystemError) {
+        _ = try ThreadHandle(name: "parent") {
+            while currentParent() == parent { ThreadHandle.pause(milliseconds: 200) }
+            action()
+        }
+    }
+
     /// Makes this process the new parent of its orphaned descendants (PR_SET_CHILD_SUBREAPER). Returns `false` on
     /// systems other than Linux, where orphans always become children of process 1.
     @discardableResult

@@ -115,6 +115,11 @@ package enum Signals {
         sigaddset(&signals, signal.rawValue)
         pthread_sigmask(SIG_UNBLOCK, &signals, nil)
         raise(signal.rawValue)
+        #if canImport(Darwin)
+        // On a thread of Swift's pool, raise(3) signals the process, and another thread needs time to act on the signal.
+        // Source: Libc, gen/raise.c; xnu, `get_signalthread`.
+        ThreadHandle.pause(milliseconds: 1_000)
+        #endif
         // Reached only if the signal has not terminated the process. Exit with the status that shells use for it.
         _exit(128 + signal.rawValue)
     }

@@ -10,6 +10,8 @@ import Synchronization
 final class ServerProcess: Sendable {
     /// How many of the last output lines are kept for error messages.
     private static let lastLineCount = 8
+    /// The environment variable that tells a server the process id of its `conclave quorum`.
+    static let parentVariable = "_CONCLAVE_PARENT"
 
     let id: Int32
     private let child: ChildProcess
@@ -37,7 +39,8 @@ final class ServerProcess: Sendable {
             try pipe.read.setNonBlocking(false)
             try pipe.write.setNonBlocking(false)
             child = try ChildProcess(
-                launched, environment: [ServerReport.variable: "1"], ownGroup: true, output: pipe.write)
+                launched, environment: [ServerReport.variable: "1", Self.parentVariable: "\(getpid())"], ownGroup: true,
+                output: pipe.write)
         } catch {
             for file in [pipe.read, pipe.write, log] { file.close() }
             throw error

@@ -24,6 +24,12 @@ package enum ToolProcess {
         // queue item.
         Signals.ignore([.brokenPipe, .fileTooLarge])
         let environment = ProcessEnvironment.all
+        #if !os(Linux)
+        if let parent = environment[ServerProcess.parentVariable].flatMap({ Int32($0) }) {
+            // If the thread cannot start, this server works as usual but outlives a killed `conclave quorum`.
+            try? ParentProcess.onExit(of: parent) { Signals.send(.terminate, to: getpid()) }
+        }
+        #endif
         let console = Console.standard(environment: environment)
         let interrupts = Interrupts { signal in
             TerminalMode.restore()

@@ -5,8 +5,20 @@
 #include <stdlib.h>
 
 #if defined(__APPLE__)
+#include <crt_externs.h>
+#include <libproc.h>
 #include <limits.h>
 #include <mach-o/dyld.h>
+#include <unistd.h>
+
+// environ(7) tells shared libraries and bundles, such as a test bundle, to use this function instead of `environ`.
+char **conclave_environment(void) { return *_NSGetEnviron(); }
+
+int64_t conclave_resident_bytes(void) {
+    struct proc_taskinfo task;
+    if (proc_pidinfo(getpid(), PROC_PIDTASKINFO, 0, &task, sizeof task) != (int)sizeof task) return -1;
+    return (int64_t)task.pti_resident_size;
+}
 
 char *conclave_copy_executable_path(void) {
     char path[PATH_MAX];
@@ -15,6 +27,10 @@ char *conclave_copy_executable_path(void) {
 }
 #else
 #include <sys/auxv.h>
+
+extern char **environ;
+
+char **conclave_environment(void) { return environ; }
 
 char *conclave_copy_executable_path(void) {
     const char *path = (const char *)getauxval(AT_EXECFN);

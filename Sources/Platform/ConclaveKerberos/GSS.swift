@@ -7,6 +7,9 @@ struct GSS: @unchecked Sendable {
     let functions: conclave_gss_functions
 
     static let shared: Result<GSS, SecurityError> = {
+        #if canImport(Darwin)
+        return .failure(SecurityError("Kerberos is not available on macOS"))
+        #else
         guard !conclave_is_static() else {
             return .failure(
                 SecurityError("this program is linked statically and cannot load Kerberos: that needs another build"))
@@ -17,6 +20,7 @@ struct GSS: @unchecked Sendable {
         }
         let advice = "install libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Fedora, RHEL)"
         return .failure(SecurityError("Kerberos needs MIT's library on Linux (\(String(cString: reason))): \(advice)"))
+        #endif
     }()
 
     var defaultRealm: String? {

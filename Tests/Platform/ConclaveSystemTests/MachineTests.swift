@@ -45,9 +45,7 @@ import Testing
         #expect(try #require(statistics.openDescriptors) >= 3)
         #expect(try #require(statistics.maximumDescriptors) >= 64)
         #expect(statistics.processorMicroseconds > 0)
-        #if os(Linux)
         #expect(try #require(statistics.residentBytes) > 1_000_000)
-        #endif
     }
 
     @Test("The limit of descriptors is raised as far as the system allows, and never lowered")

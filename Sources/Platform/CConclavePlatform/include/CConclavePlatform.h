@@ -83,6 +83,9 @@ static inline void conclave_leave_no_core(void) { (void)prctl(PR_SET_DUMPABLE, 0
 
 #include <pthread.h>
 
+/// The resident memory of this process in bytes, or -1 if the system does not report it.
+int64_t conclave_resident_bytes(void);
+
 static inline void conclave_leave_no_core(void) {}
 
 /// pthread_setname_np(3) for the calling thread.
@@ -116,10 +119,8 @@ char *conclave_copy_executable_path(void);
 /// The null-terminated `argv` of `main`. Only glibc provides it; with other C libraries the result is null.
 char **conclave_arguments(void);
 
-extern char **environ;
-
 /// The process's environment as a null-terminated array of `NAME=value` strings; see environ(7).
-static inline char **conclave_environment(void) { return environ; }
+char **conclave_environment(void);
 
 /// ioctl(TIOCGWINSZ): the size of a terminal, 0 on success.
 static inline int conclave_window_size(int descriptor, unsigned short *columns, unsigned short *rows) {

@@ -83,8 +83,13 @@ package struct ProcessStatistics: Equatable, Sendable {
     }
 
     private static func residentBytes() -> Int? {
+        #if canImport(Darwin)
+        let bytes = conclave_resident_bytes()
+        return bytes < 0 ? nil : Int(bytes)
+        #else
         // The file lists sizes in pages, and the second is the resident size.
-        secondNumber(in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
+        return secondNumber(in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
+        #endif
     }
 
     /// Returns how long the calling thread has waited in the run queue, minus the CPU time of the process's other

@@ -84,6 +84,7 @@ final class ServerGroup {
         var ports: [ReservedPort] = []
         func port() throws -> UInt16 {
             let port = try ReservedPort()
+            port.lend()
             ports.append(port)
             return port.number
         }

@@ -80,14 +80,17 @@ import TransportFixtures
                     .cancel()
                 listener.value.close()
             }
-            let deaf = try Socket.bound(to: .loopback(port: 0))
-            defer { deaf.close() }
-            guard case .failure(let refused) = try await connect(try #require(deaf.localAddress), 60_000) else {
+            let unused = try ReservedPort()
+            unused.lend()
+            defer { withExtendedLifetime(unused) {} }
+            guard case .failure(let refused) = try await connect(.loopback(port: unused.number), 60_000) else {
                 Issue.record("connected to nobody")
                 return
             }
             #expect(refused.errno.rawValue == ECONNREFUSED)
+            #if os(Linux)
             // A listener that accepts nothing and whose queue is full leaves attempts hanging.
+            // Darwin replaces a backlog of 0 with its maximum, so its queue would not fill.
             let full = try Socket.listen(on: .loopback(port: 0), backlog: 0)
             let fullAddress = try #require(full.localAddress)
             var waiting: [Socket] = []
@@ -102,6 +105,7 @@ import TransportFixtures
             }
             #expect(late.errno == .timedOut)
             for socket in waiting + [full] { socket.close() }
+            #endif
             #expect(await loop.perform { loop.load.timers } == 0)
         }
     }

@@ -1,3 +1,4 @@
+import ConclaveLibC
 package import Testing
 
 /// Runs tests of real servers, sockets and processes a few at a time, and cancels those that go on for too long.
@@ -75,7 +76,16 @@ private actor Turnstile {
     private var free: Int
     private var waiting: [CheckedContinuation<Void, Never>] = []
 
-    init(places: Int) { free = places }
+    init(places: Int) {
+        free = places
+        #if canImport(Darwin)
+        // A shell on macOS allows 256 descriptors, which is too few for this many tests at once.
+        var limits = rlimit()
+        guard getrlimit(RLIMIT_NOFILE, &limits) == 0 else { return }
+        limits.rlim_cur = max(limits.rlim_cur, min(limits.rlim_max, rlim_t(OPEN_MAX)))
+        setrlimit(RLIMIT_NOFILE, &limits)
+        #endif
+    }
 
     func enter() async {
         guard free == 0 else {

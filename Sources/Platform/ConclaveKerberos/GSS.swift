@@ -39,7 +39,7 @@ struct GSS: @unchecked Sendable {
     func call(
         _ bytes: [UInt8] = [],
         _ body: (_ detail: inout UInt32, _ input: inout gss_bytes, _ output: inout gss_bytes) -> UInt32
-    ) throws(SecurityError) -> (bytes: [UInt8], goesOn: Bool) {
+    ) throws(SecurityError) -> (bytes: [UInt8], needsToken: Bool) {
         var (detail, output) = (UInt32(0), gss_bytes())
         let status = bytes.withUnsafeBytes { memory in
             var input = gss_bytes(length: memory.count, bytes: memory.baseAddress)

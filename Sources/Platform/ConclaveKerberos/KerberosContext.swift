@@ -47,14 +47,14 @@ final class KerberosContext {
         if client != nil { _ = functions.gss_release_name(&detail, &client) }
     }
 
-    func initiate(_ token: [UInt8]) throws(SecurityError) -> (bytes: [UInt8], goesOn: Bool) {
+    func initiate(_ token: [UInt8]) throws(SecurityError) -> (bytes: [UInt8], needsToken: Bool) {
         var granted: UInt32 = 0
         let step = try library.call(token) {
             functions.gss_init_sec_context(
                 &$0, credential, &context, service, functions.gss_mech_krb5, Self.mutual | Self.integrity, 0, nil, &$1,
                 nil, &$2, &granted, nil)
         }
-        guard step.goesOn || granted & Self.mutual != 0 else {
+        guard step.needsToken || granted & Self.mutual != 0 else {
             throw SecurityError("Kerberos: mutual authentication of the server failed")
         }
         return step
@@ -66,7 +66,7 @@ final class KerberosContext {
         let step = try library.call(token) {
             functions.gss_accept_sec_context(&$0, &context, credential, &$1, nil, &client, nil, &$2, &granted, nil, nil)
         }
-        guard !step.goesOn else { throw SecurityError("Kerberos: the token is not a ticket") }
+        guard !step.needsToken else { throw SecurityError("Kerberos: the token is not a ticket") }
         let name = try library.call { detail, _, output in functions.gss_display_name(&detail, client, &output, nil) }
         guard granted & Self.anonymous == 0, let principal = String(validating: name.bytes, as: UTF8.self),
             !principal.hasPrefix("WELLKNOWN/")

@@ -81,8 +81,8 @@ package final class KerberosConversation: @unchecked Sendable {
             stage = .awaitingProof(try KerberosContext(dialling: service, at: host, keytab: keytab))
             return try step([])
         case .awaitingProof(let context):
-            let (answer, goesOn) = try context.initiate(token)
-            stage = goesOn ? .awaitingProof(context) : .awaitingOffer(context)
+            let (answer, needsToken) = try context.initiate(token)
+            stage = needsToken ? .awaitingProof(context) : .awaitingOffer(context)
             return .send(answer)
         case .awaitingOffer(let context):
             let offer = try context.unwrap(token)

@@ -14,7 +14,7 @@ package final class OneShot<Value: Sendable>: Sendable {
         @usableFromInline var waiters: [(number: UInt64, continuation: UnsafeContinuation<Value?, Never>)] = []
         @usableFromInline var nextWaiter: UInt64 = 0
         /// The waiters that ignore cancellation.
-        @usableFromInline var lasting: [UnsafeContinuation<Value, Never>] = []
+        @usableFromInline var uncancellable: [UnsafeContinuation<Value, Never>] = []
         @usableFromInline var observers: [@Sendable () -> Void] = []
 
         @inlinable
@@ -37,12 +37,12 @@ package final class OneShot<Value: Sendable>: Sendable {
         let woken = state.withLock { state -> State? in
             guard state.value == nil else { return nil }
             state.value = value
-            defer { (state.waiters, state.lasting, state.observers) = ([], [], []) }
+            defer { (state.waiters, state.uncancellable, state.observers) = ([], [], []) }
             return state
         }
         guard let woken else { return false }
         for waiter in woken.waiters { waiter.continuation.resume(returning: value) }
-        for waiter in woken.lasting { waiter.resume(returning: value) }
+        for waiter in woken.uncancellable { waiter.resume(returning: value) }
         for observer in woken.observers { observer() }
         return true
     }
@@ -62,7 +62,7 @@ package final class OneShot<Value: Sendable>: Sendable {
     package func outcome() async -> Value {
         await withUnsafeContinuation { continuation in
             let known = state.withLock { state -> Value? in
-                if state.value == nil { state.lasting.append(continuation) }
+                if state.value == nil { state.uncancellable.append(continuation) }
                 return state.value
             }
             if let known { continuation.resume(returning: known) }

@@ -4,7 +4,7 @@ import ConclaveIdentity
 /// A P-256 private key with its certificate. OpenSSL generates the keys and signatures.
 package struct CertifiedKey: Sendable {
     package let certificate: Certificate
-    private let key: Owned
+    private let key: OpenSSLObject
     private let library: OpenSSL
 
     /// Makes a new key.
@@ -23,7 +23,7 @@ package struct CertifiedKey: Sendable {
     /// Reads a file in the format that ``pem()`` returns. Blocks.
     package init(file: String) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
-        let own = try OwnKey(StoreFile(file), library)
+        let own = try LocalKey(StoreFile(file), library)
         let key = own.key
         // These bytes are the DER encoding of the object identifier of P-256.
         guard key.use({ library.encode($0, library.i2d_PUBKEY) }).contains([0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7])
@@ -36,7 +36,7 @@ package struct CertifiedKey: Sendable {
 
     /// Returns the unencrypted private key followed by the certificate, in PEM.
     package func pem() throws(SecurityError) -> String {
-        let wrapped = Owned(key.use { library.EVP_PKEY2PKCS8($0) }, library.PKCS8_PRIV_KEY_INFO_free)
+        let wrapped = OpenSSLObject(key.use { library.EVP_PKEY2PKCS8($0) }, library.PKCS8_PRIV_KEY_INFO_free)
         let der = wrapped?.use { library.encode($0, library.i2d_PKCS8_PRIV_KEY_INFO) } ?? []
         try library.check(der.count, "cannot write a key")
         return PEM.text("PRIVATE KEY", der) + certificatePEM
@@ -53,19 +53,21 @@ package struct CertifiedKey: Sendable {
         return PEM.text(RevocationList.label, der)
     }
 
-    private static func makeKey(_ library: OpenSSL) throws(SecurityError) -> Owned {
+    private static func makeKey(_ library: OpenSSL) throws(SecurityError) -> OpenSSLObject {
         let ellipticCurves: Int32 = 408
         let maker = library.EVP_PKEY_CTX_new_id(ellipticCurves, nil)
         defer { library.EVP_PKEY_CTX_free(maker) }
         var made: OpaquePointer?
         guard maker != nil, library.EVP_PKEY_keygen_init(maker) > 0,
             library.EVP_PKEY_CTX_ctrl_str(maker, "ec_paramgen_curve", "P-256") > 0,
-            library.EVP_PKEY_keygen(maker, &made) > 0, let key = Owned(made, library.EVP_PKEY_free)
+            library.EVP_PKEY_keygen(maker, &made) > 0, let key = OpenSSLObject(made, library.EVP_PKEY_free)
         else { throw SecurityError("cannot make a key: \(library.takeReasons())") }
         return key
     }
 
-    private static func sign(_ body: [UInt8], with key: Owned, _ library: OpenSSL) throws(SecurityError) -> [UInt8] {
+    private static func sign(_ body: [UInt8], with key: OpenSSLObject, _ library: OpenSSL) throws(SecurityError)
+        -> [UInt8]
+    {
         let signer = library.EVP_MD_CTX_new()
         defer { library.EVP_MD_CTX_free(signer) }
         // An ECDSA signature on P-256 has at most 72 bytes.

@@ -6,7 +6,7 @@ import ConclaveIdentity
 struct KeyStore {
     /// A private key and a list of certificates that should include the key's certificate.
     struct Entry {
-        let key: Result<Owned, SecurityError>
+        let key: Result<OpenSSLObject, SecurityError>
         let certificates: [[UInt8]]
         /// Whether `certificates` is the key's chain. Otherwise it holds all certificates in the file.
         var areChain = true

@@ -80,10 +80,10 @@ struct OpenSSL: @unchecked Sendable {
     }
 
     /// Takes ownership of the objects in an OpenSSL stack, and frees the stack.
-    func take(stack: OpaquePointer, free: Owned.Free) -> [Owned] {
+    func take(stack: OpaquePointer, free: OpenSSLObject.Free) -> [OpenSSLObject] {
         defer { self.OPENSSL_sk_free(stack) }
-        var objects: [Owned] = []
-        while let object = Owned(self.OPENSSL_sk_shift(stack), free) { objects.append(object) }
+        var objects: [OpenSSLObject] = []
+        while let object = OpenSSLObject(self.OPENSSL_sk_shift(stack), free) { objects.append(object) }
         return objects
     }
 
@@ -103,13 +103,14 @@ struct OpenSSL: @unchecked Sendable {
     }
 
     /// Parses an OpenSSL object by passing `read` a memory BIO that contains the bytes.
-    func decode(_ bytes: [UInt8], free: Owned.Free, _ read: (OpaquePointer) -> OpaquePointer?) -> Owned? {
+    func decode(_ bytes: [UInt8], free: OpenSSLObject.Free, _ read: (OpaquePointer) -> OpaquePointer?) -> OpenSSLObject?
+    {
         bytes.withUnsafeBytes { memory in
             guard let source = self.BIO_new_mem_buf(memory.baseAddress, Int32(clamping: memory.count)) else {
                 return nil
             }
             defer { _ = self.BIO_free(source) }
-            return Owned(read(source), free)
+            return OpenSSLObject(read(source), free)
         }
     }
 
@@ -125,27 +126,27 @@ struct OpenSSL: @unchecked Sendable {
         }
     }
 
-    func certificate(_ der: [UInt8]) throws(SecurityError) -> Owned {
+    func certificate(_ der: [UInt8]) throws(SecurityError) -> OpenSSLObject {
         guard let object = decode(der, free: self.X509_free, { self.d2i_X509_bio($0, nil) }) else {
             throw SecurityError("a certificate in it cannot be read: \(takeReasons())")
         }
         return object
     }
 
-    func privateKey(_ der: [UInt8]) throws(SecurityError) -> Owned {
+    func privateKey(_ der: [UInt8]) throws(SecurityError) -> OpenSSLObject {
         guard let object = decode(der, free: self.EVP_PKEY_free, { self.d2i_PrivateKey_bio($0, nil) }) else {
             throw SecurityError("the key in it cannot be read: \(takeReasons())")
         }
         return object
     }
 
-    func isKey(_ key: Owned, of certificate: Owned) -> Bool {
+    func isKey(_ key: OpenSSLObject, of certificate: OpenSSLObject) -> Bool {
         defer { self.ERR_clear_error() }
         return key.use { key in certificate.use { self.X509_check_private_key($0, key) } } == 1
     }
 
     /// Whether a certificate is valid for a host name or IP address. No DNS lookup is made.
-    func isCertificate(_ certificate: Owned, for host: String) -> Bool {
+    func isCertificate(_ certificate: OpenSSLObject, for host: String) -> Bool {
         let result = certificate.use { certificate in
             switch CertificateDraft.Host(host) {
             case .address(let bytes): self.X509_check_ip(certificate, bytes, bytes.count, 0)
@@ -162,7 +163,7 @@ struct OpenSSL: @unchecked Sendable {
 // SAFETY: Both properties are constant. Objects that threads share (contexts, stores, keys, certificates, CRLs) are set
 // up before they are shared, and OpenSSL locks whatever it changes in them later. A session passes between threads
 // under a mutex.
-final class Owned: @unchecked Sendable {
+final class OpenSSLObject: @unchecked Sendable {
     typealias Free = @convention(c) (OpaquePointer?) -> Void
 
     private let pointer: OpaquePointer

@@ -7,7 +7,7 @@ struct PKCS12File {
     private(set) var bags = PKCS12Bags()
     /// The private keys. An unreadable key is stored as an error instead of failing the whole file, because it may
     /// never be needed.
-    private(set) var keys: [Result<Owned, SecurityError>] = []
+    private(set) var keys: [Result<OpenSSLObject, SecurityError>] = []
     private let library: OpenSSL
     /// The passwords to try. PKCS12 has two encodings of an empty password: the empty string and null.
     private var passwords: [String?]
@@ -43,7 +43,7 @@ struct PKCS12File {
         }
     }
 
-    private mutating func take(_ bag: Owned) throws(SecurityError) {
+    private mutating func take(_ bag: OpenSSLObject) throws(SecurityError) {
         let kind = try bags.take(bag.use { library.encode($0, library.i2d_PKCS12_SAFEBAG) })
         guard kind != .other else { return }
         do {

@@ -7,13 +7,13 @@ import Synchronization
 package final class TLSContext: Sendable {
     package let settings: TLSSettings
     package let trust: TrustStore
-    let own: OwnKey?
+    let own: LocalKey?
     let library: OpenSSL
-    let object: Owned
+    let object: OpenSSLObject
     /// The configured cipher suites that this OpenSSL does not support.
     let unknownSuites: [String]
     /// The last TLS session with each server, kept for session resumption.
-    private let sessions = Mutex<[String: Owned]>([:])
+    private let sessions = Mutex<[String: OpenSSLObject]>([:])
 
     private static let sessionLimit = 256
 
@@ -21,12 +21,12 @@ package final class TLSContext: Sendable {
     package convenience init(_ settings: TLSSettings) throws(SecurityError) {
         let library = try OpenSSL.shared.get()
         let trust = try TrustStore(settings, library)
-        try self.init(settings, Self.ownKey(settings, library), trust, library)
+        try self.init(settings, Self.localKey(settings, library), trust, library)
     }
 
-    init(_ settings: TLSSettings, _ own: OwnKey?, _ trust: TrustStore, _ library: OpenSSL) throws(SecurityError) {
+    init(_ settings: TLSSettings, _ own: LocalKey?, _ trust: TrustStore, _ library: OpenSSL) throws(SecurityError) {
         library.ERR_clear_error()
-        guard let object = Owned(library.SSL_CTX_new(library.TLS_method()), library.SSL_CTX_free) else {
+        guard let object = OpenSSLObject(library.SSL_CTX_new(library.TLS_method()), library.SSL_CTX_free) else {
             throw SecurityError("cannot set TLS up: \(library.takeReasons())")
         }
         (self.settings, self.own, self.trust, self.library, self.object) = (settings, own, trust, library, object)
@@ -42,16 +42,16 @@ package final class TLSContext: Sendable {
     /// The certificate that this side presents, or `nil` for a client that has none.
     package var certificate: Certificate? { own?.certificate }
 
-    static func ownKey(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) -> OwnKey? {
+    static func localKey(_ settings: TLSSettings, _ library: OpenSSL) throws(SecurityError) -> LocalKey? {
         guard let file = settings.keyStore else { return nil }
-        return try OwnKey(file, certificateFile: settings.certificateFile, for: settings.uses, library)
+        return try LocalKey(file, certificateFile: settings.certificateFile, for: settings.uses, library)
     }
 
     /// Removes and returns the cached session. Each session is tried only once, so a session that the server rejects
     /// cannot fail later connections.
-    func takeSession(with server: String) -> Owned? { sessions.withLock { $0.removeValue(forKey: server) } }
+    func takeSession(with server: String) -> OpenSSLObject? { sessions.withLock { $0.removeValue(forKey: server) } }
 
-    func keep(_ session: Owned, with server: String) {
+    func keep(_ session: OpenSSLObject, with server: String) {
         sessions.withLock { sessions in
             if sessions.count >= Self.sessionLimit { sessions = [:] }
             sessions[server] = session
@@ -128,7 +128,7 @@ private struct ContextSetup {
     }
 
     func setTrust(_ trust: TrustStore) throws(SecurityError) {
-        library.SSL_CTX_set_cert_verify_callback(context, RecordWindow.verify, nil)
+        library.SSL_CTX_set_cert_verify_callback(context, RecordBuffers.verify, nil)
         guard settings.clientAuthentication == .want || settings.clientAuthentication == .need else { return }
         // Client authentication needs an explicit trust store, because anyone can get a certificate from the system's
         // public CAs.
@@ -142,7 +142,7 @@ private struct ContextSetup {
         }
     }
 
-    func setKey(_ own: OwnKey) throws(SecurityError) {
+    func setKey(_ own: LocalKey) throws(SecurityError) {
         let path = settings.ownFile
         try library.check(own.chain[0].use { library.SSL_CTX_use_certificate(context, $0) }, path)
         try library.check(own.key.use { library.SSL_CTX_use_PrivateKey(context, $0) }, path)

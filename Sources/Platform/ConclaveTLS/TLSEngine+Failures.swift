@@ -12,7 +12,7 @@ extension TLSEngine {
 
     func failure() -> SecurityError {
         let reasons = library.takeReasons()
-        guard let (leaf, result) = window.check.verdict, case .failure(let refusal) = result else {
+        guard let (leaf, result) = buffers.check.verdict, case .failure(let refusal) = result else {
             return SecurityError(String(explain(reasons).prefix(1_000)).visible())
         }
         return error(refusal, of: leaf)

@@ -25,7 +25,7 @@ package final class TLSEngine {
     let context: TLSContext
     let library: OpenSSL
     let connection: OpaquePointer
-    let window: RecordWindow
+    let buffers: RecordBuffers
     private var isOpen = false
     /// Bytes that arrived after the last handshake message and have not been decrypted yet.
     private var unread: [UInt8] = []
@@ -39,14 +39,14 @@ package final class TLSEngine {
 
     /// - Parameter trust: `nil` skips verification, and is used only when a context tests a handshake with itself.
     init(_ context: TLSContext, _ role: Role, trust: TrustStore?) throws(SecurityError) {
-        window = RecordWindow(PeerCheck(trust, as: role == .accepting ? .client : .server))
+        buffers = RecordBuffers(PeerVerifier(trust, as: role == .accepting ? .client : .server))
         let library = context.library
         library.ERR_clear_error()
         guard let connection = context.object.use({ library.SSL_new($0) }) else {
             throw SecurityError("cannot begin TLS: \(library.takeReasons())")
         }
         (self.context, self.library, self.role, self.connection) = (context, library, role, connection)
-        guard let bio = window.makeBIO() else { throw SecurityError("cannot begin TLS: \(library.takeReasons())") }
+        guard let bio = buffers.makeBIO() else { throw SecurityError("cannot begin TLS: \(library.takeReasons())") }
         library.SSL_set_bio(connection, bio, bio)
         let (verify, require): (Int32, Int32) = (1, 2)
         switch role {
@@ -72,17 +72,17 @@ package final class TLSEngine {
     package func shake(_ bytes: Span<UInt8>, records: inout [UInt8]) throws(SecurityError) -> Bool {
         let result = run(bytes, &records) {
             let result = library.SSL_do_handshake(connection)
-            if result == 1 { unread = Array(window.incoming) }
+            if result == 1 { unread = Array(buffers.incoming) }
             return result
         }
         guard result == 1 else {
             guard library.SSL_get_error(connection, result) == Self.wantsToRead else { throw failure() }
             return false
         }
-        if isResumed, let shown = Owned(library.SSL_get1_peer_certificate(connection), library.X509_free) {
-            window.check.judge(resumed: try Certificate(der: shown.use { library.encode($0, library.i2d_X509) }))
+        if isResumed, let shown = OpenSSLObject(library.SSL_get1_peer_certificate(connection), library.X509_free) {
+            buffers.check.verify(resumed: try Certificate(der: shown.use { library.encode($0, library.i2d_X509) }))
         }
-        do { peerPath = try window.check.verdict?.result.get() } catch { throw failure() }
+        do { peerPath = try buffers.check.verdict?.result.get() } catch { throw failure() }
         isOpen = true
         return true
     }
@@ -139,7 +139,8 @@ package final class TLSEngine {
         guard isOpen else { return }
         isOpen = false
         _ = run(Span(), &records) { library.SSL_shutdown(connection) }
-        guard role != .accepting, let session = Owned(library.SSL_get1_session(connection), library.SSL_SESSION_free)
+        guard role != .accepting,
+            let session = OpenSSLObject(library.SSL_get1_session(connection), library.SSL_SESSION_free)
         else { return }
         context.keep(session, with: peerName)
     }
@@ -154,7 +155,7 @@ package final class TLSEngine {
 
     /// Whether the peer's certificate is valid for a host name or IP address. No DNS lookup is made.
     package func isPeer(at host: String) -> Bool {
-        Owned(library.SSL_get1_peer_certificate(connection), library.X509_free).map {
+        OpenSSLObject(library.SSL_get1_peer_certificate(connection), library.X509_free).map {
             library.isCertificate($0, for: host)
         } ?? false
     }
@@ -193,11 +194,11 @@ package final class TLSEngine {
     /// Runs an OpenSSL call that reads from `bytes` and appends its output to `records`.
     private func run<Value>(_ bytes: Span<UInt8>, _ records: inout [UInt8], _ call: () -> Value) -> Value {
         library.ERR_clear_error()
-        swap(&window.outgoing, &records)
-        defer { swap(&window.outgoing, &records) }
+        swap(&buffers.outgoing, &records)
+        defer { swap(&buffers.outgoing, &records) }
         return bytes.withUnsafeBytes { memory in
-            window.incoming = memory
-            defer { window.incoming = UnsafeRawBufferPointer(start: nil, count: 0) }
+            buffers.incoming = memory
+            defer { buffers.incoming = UnsafeRawBufferPointer(start: nil, count: 0) }
             return call()
         }
     }

@@ -45,18 +45,18 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
 
     /// Returns all flaws that a context has at the given time.
     package static func all(in context: TLSContext, at now: CalendarTime) -> [TLSFlaw] {
-        var survey = Survey(context: context, settings: context.settings, now: now)
+        var finder = FlawFinder(context: context, settings: context.settings, now: now)
         if let own = context.own {
-            survey.checkDatesAndUses(of: own.certificate)
-            if context.settings.uses.contains(.server) { survey.tryHandshake() }
-            if let hosts = context.settings.peersExpect { survey.judgeAsPeersDo(own, hosts) }
+            finder.checkDatesAndUses(of: own.certificate)
+            if context.settings.uses.contains(.server) { finder.tryHandshake() }
+            if let hosts = context.settings.peersExpect { finder.verifyAsPeersDo(own, hosts) }
         }
-        survey.checkTrust()
-        return survey.flaws
+        finder.checkTrust()
+        return finder.flaws
     }
 }
 
-private struct Survey {
+private struct FlawFinder {
     let context: TLSContext
     let settings: TLSSettings
     let now: CalendarTime
@@ -92,7 +92,7 @@ private struct Survey {
         }
     }
 
-    mutating func judgeAsPeersDo(_ key: OwnKey, _ hosts: [String]) {
+    mutating func verifyAsPeersDo(_ key: LocalKey, _ hosts: [String]) {
         if !hosts.isEmpty, !hosts.contains(where: { context.library.isCertificate(key.chain[0], for: $0) }) {
             let listed = hosts.joined(separator: " or ")
             add(.wrongHost, "\(own) is for \(key.certificate.names), but the other servers expect \(listed)")

@@ -32,7 +32,7 @@ package final class TLSSource: Sendable {
     }
 
     private let state: Mutex<State>
-    private let isLooking = Atomic(false)
+    private let isRefreshing = Atomic(false)
 
     /// Reads the key store and trust store that the settings name. Blocks.
     package init(_ settings: TLSSettings) throws(SecurityError) {
@@ -56,7 +56,7 @@ package final class TLSSource: Sendable {
             return nil
         }
         let key = read(stamps.key != next.used.key) { () throws(SecurityError) in
-            try TLSContext.ownKey(old.settings, old.library)
+            try TLSContext.localKey(old.settings, old.library)
         }
         var kept: [String] = []
         let trust = read(stamps.trust != next.used.trust) { () throws(SecurityError) in
@@ -67,7 +67,7 @@ package final class TLSSource: Sendable {
             next.retry = min(start, next.retry ?? start)
         }
         let before = TLSFlaw.all(in: old, at: now)
-        let halves: [(OwnKey?, TrustStore?)] = key != nil && trust != nil ? [(nil, trust), (key, nil)] : []
+        let halves: [(LocalKey?, TrustStore?)] = key != nil && trust != nil ? [(nil, trust), (key, nil)] : []
         for (key, trust) in [(key, trust)] + halves where key != nil || trust != nil {
             do throws(SecurityError) {
                 let context = try TLSContext(old.settings, key ?? old.own, trust ?? old.trust, old.library)
@@ -110,15 +110,15 @@ package final class TLSSource: Sendable {
     /// Runs ``refresh(at:)`` on another thread, because a disk may stall. Does nothing while an earlier call is still
     /// running.
     package func refreshAside(_ completion: @escaping @Sendable (Change) -> Void = { _ in }) {
-        guard !isLooking.exchange(true, ordering: .acquiring) else { return }
+        guard !isRefreshing.exchange(true, ordering: .acquiring) else { return }
         do {
             _ = try ThreadHandle(name: "conclave-keys") { [self] in
                 let change = refresh()
-                isLooking.store(false, ordering: .releasing)
+                isRefreshing.store(false, ordering: .releasing)
                 completion(change)
             }
         } catch {
-            isLooking.store(false, ordering: .releasing)
+            isRefreshing.store(false, ordering: .releasing)
             completion(Change(problem: SecurityError(error.description)))
         }
     }

@@ -15,19 +15,19 @@ package final class TrustStore: Sendable {
     /// Whether the file revokes certificates although revocation checking is off.
     package let hasUnusedLists: Bool
     let remark: String?
-    let objects: [Owned]
+    let objects: [OpenSSLObject]
     /// The revocation lists in use, each in DER with the normalised name of its issuer.
     let encodedLists: [(issuer: String, der: [UInt8])]
     private let name: String
     private let library: OpenSSL
     /// The OpenSSL stores to try in order. The first has all certificates. CAs that share a name are also spread over
     /// further stores, because without key identifiers OpenSSL tries only the first CA of each name.
-    private let stores: [Owned]
+    private let stores: [OpenSSLObject]
     /// The intermediate CAs that peers have sent, keyed by the issuer of the peer's certificate. They are cached
     /// because a resumed session provides only the peer's leaf certificate.
     private let sentIssuers = Mutex<[Issuer: [Certificate]]>([:])
 
-    private static let (namesakeLimit, issuerLimit) = (16, 4_096)
+    private static let (sameNameLimit, issuerLimit) = (16, 4_096)
 
     /// Reads the file. Blocks.
     ///
@@ -46,7 +46,7 @@ package final class TrustStore: Sendable {
             guard !encoded.isEmpty else {
                 throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
             }
-            guard lists.count == encoded.count, let signatures = ListSignatures(encoded, library) else {
+            guard lists.count == encoded.count, let signatures = CRLSignatures(encoded, library) else {
                 throw SecurityError("\(name): a revocation list in it cannot be read")
             }
             revocations = Revocations(lists, isSigned: signatures.isList)
@@ -61,7 +61,7 @@ package final class TrustStore: Sendable {
         }
         certificates = known.map(\.0)
         let namesakes = Dictionary(grouping: known, by: \.0.asIssuer.comparableName).values.filter { $0.count > 1 }
-        let rounds = (0..<min(namesakes.map(\.count).max() ?? 0, Self.namesakeLimit)).map { round in
+        let rounds = (0..<min(namesakes.map(\.count).max() ?? 0, Self.sameNameLimit)).map { round in
             namesakes.compactMap { $0.dropFirst(round).first?.1 }
         }
         stores = try ([objects] + rounds).map { objects throws(SecurityError) in
@@ -78,7 +78,7 @@ package final class TrustStore: Sendable {
 
     /// Verifies a chain of OpenSSL certificates that starts with the leaf.
     func verify(
-        _ leaf: Certificate, _ chain: [Owned], as use: Certificate.Use
+        _ leaf: Certificate, _ chain: [OpenSSLObject], as use: Certificate.Use
     ) -> Result<CertificatePath, CertificateRefusal> {
         let stack = library.OPENSSL_sk_new_null()
         defer {
@@ -97,7 +97,7 @@ package final class TrustStore: Sendable {
         let foreign = CertificateRefusal(.foreign(store: name), leaf)
         var refusal = foreign
         for store in stores {
-            guard let check = Owned(library.X509_STORE_CTX_new(), library.X509_STORE_CTX_free) else { break }
+            guard let check = OpenSSLObject(library.X509_STORE_CTX_new(), library.X509_STORE_CTX_free) else { break }
             let result = check.use { check -> Result<CertificatePath, CertificateRefusal> in
                 let trustIntermediates: UInt = 0x80000
                 guard store.use({ library.X509_STORE_CTX_init(check, $0, object, others) }) == 1,
@@ -108,7 +108,7 @@ package final class TrustStore: Sendable {
                 library.X509_STORE_CTX_set_flags(check, trustIntermediates)
                 guard library.X509_verify_cert(check) == 1 else { return .failure(self.refusal(check, leaf, use)) }
                 guard leaf.allows(use) else { return .failure(CertificateRefusal(.wrongUse(use), leaf)) }
-                return judge(library.X509_STORE_CTX_get0_chain(check), of: leaf)
+                return checkRevocation(library.X509_STORE_CTX_get0_chain(check), of: leaf)
             }
             // Clear OpenSSL's error queue, so that a signature mismatch from this attempt is not reported as the cause
             // of a later failure.
@@ -126,7 +126,9 @@ package final class TrustStore: Sendable {
         return verify(CertificatePath(chain, anchorIndex: 0), as: use)
     }
 
-    private func judge(_ stack: OpaquePointer?, of leaf: Certificate) -> Result<CertificatePath, CertificateRefusal> {
+    private func checkRevocation(_ stack: OpaquePointer?, of leaf: Certificate) -> Result<
+        CertificatePath, CertificateRefusal
+    > {
         var chain = [leaf]
         for index in (0..<max(0, library.OPENSSL_sk_num(stack))).dropFirst() {
             let der = library.encode(library.OPENSSL_sk_value(stack, index), library.i2d_X509)
@@ -144,7 +146,7 @@ package final class TrustStore: Sendable {
         sentIssuers.withLock { issuers in
             guard !sent.isEmpty, issuers.count < Self.issuerLimit else { return }
             let others = issuers[leaf.issuer, default: []].filter { !sent.contains($0) }
-            issuers[leaf.issuer] = Array(sent) + others.prefix(Self.namesakeLimit)
+            issuers[leaf.issuer] = Array(sent) + others.prefix(Self.sameNameLimit)
         }
         return .success(path)
     }
@@ -166,10 +168,11 @@ package final class TrustStore: Sendable {
     }
 
     /// Creates an OpenSSL store that trusts these certificates, or the system's CAs if the list is empty.
-    private static func store(of certificates: [Owned], _ name: String, _ library: OpenSSL) throws(SecurityError)
-        -> Owned
+    private static func store(of certificates: [OpenSSLObject], _ name: String, _ library: OpenSSL)
+        throws(SecurityError)
+        -> OpenSSLObject
     {
-        guard let store = Owned(library.X509_STORE_new(), library.X509_STORE_free) else {
+        guard let store = OpenSSLObject(library.X509_STORE_new(), library.X509_STORE_free) else {
             throw SecurityError("\(name): \(library.takeReasons())")
         }
         if certificates.isEmpty { try library.check(store.use { library.X509_STORE_set_default_paths($0) }, name) }

@@ -79,7 +79,7 @@ package final class Connection {
         /// closes, because closing with unread input would send a reset, which could destroy data that the peer has not
         /// read yet.
         case lingering
-        case closed(CloseReason, isTold: Bool)
+        case closed(CloseReason, isReported: Bool)
     }
 
     package let loop: EventLoop
@@ -96,10 +96,10 @@ package final class Connection {
     private var isPaused = false
     /// The peer has finished sending.
     private var isAtEnd = false
-    private var hasUntoldEnd = false
+    private var hasUnreportedEnd = false
     /// Whether the kernel's send buffer is full, so that the connection waits for the socket to become writable.
     private var isBlocked = false
-    private var isEnrolled = false
+    private var isTurnEndScheduled = false
     private let tls: TLSEngine?
     /// With TLS, the output that has been written but not encrypted yet.
     private var plaintext = ByteWriter()
@@ -187,7 +187,7 @@ package final class Connection {
         } else {
             plaintext.writeRaw(bytes)
         }
-        guard !isBlocked, !isEnrolled, later == nil else { return }
+        guard !isBlocked, !isTurnEndScheduled, later == nil else { return }
         later = loop.schedule(at: deadline) { [weak self] in
             self?.later = nil
             self?.flush()
@@ -225,12 +225,12 @@ package final class Connection {
             output.bytes.removeSubrange(..<sentBytes)
             sentBytes = 0
         }
-        if !isBlocked, pendingBytes > 0 { enroll() }
+        if !isBlocked, pendingBytes > 0 { scheduleTurnEnd() }
     }
 
-    private func enroll() {
-        guard !isEnrolled else { return }
-        isEnrolled = true
+    private func scheduleTurnEnd() {
+        guard !isTurnEndScheduled else { return }
+        isTurnEndScheduled = true
         loop.atTurnEnd(self)
     }
 
@@ -369,8 +369,8 @@ package final class Connection {
         // the turn, so that the delegate can reply first, as it can without TLS.
         isAtEnd = true
         updateInterest()
-        hasUntoldEnd = true
-        enroll()
+        hasUnreportedEnd = true
+        scheduleTurnEnd()
     }
 
     private func fail(_ error: SecurityError) {
@@ -400,7 +400,7 @@ package final class Connection {
             endSending()
         } else {
             updateInterest()
-            if !isBlocked { enroll() }
+            if !isBlocked { scheduleTurnEnd() }
         }
     }
 
@@ -426,7 +426,7 @@ package final class Connection {
 
     private func close(_ reason: CloseReason, byReset: Bool = false) {
         guard !isClosed else { return }
-        phase = .closed(reason, isTold: false)
+        phase = .closed(reason, isReported: false)
         if let watch { loop.remove(watch) }
         watch = nil
         if byReset { socket.reset() } else { socket.close() }
@@ -437,7 +437,7 @@ package final class Connection {
         sentBytes = 0
         output.truncate(to: 0)
         releaseEmptyOutput()
-        enroll()
+        scheduleTurnEnd()
     }
 }
 
@@ -464,16 +464,16 @@ extension Connection: ReadinessHandler {
 
 extension Connection: TurnEndHandler {
     func turnEnded() {
-        isEnrolled = false
-        if case .closed(let reason, isTold: false) = phase {
-            phase = .closed(reason, isTold: true)
+        isTurnEndScheduled = false
+        if case .closed(let reason, isReported: false) = phase {
+            phase = .closed(reason, isReported: true)
             let delegate = delegate
             self.delegate = nil
             delegate?.connection(self, closed: reason)
         } else {
             flush()
-            guard hasUntoldEnd else { return }
-            hasUntoldEnd = false
+            guard hasUnreportedEnd else { return }
+            hasUnreportedEnd = false
             reachedEnd()
         }
     }

@@ -186,11 +186,11 @@ package final class EventLoop: Sendable {
         perform(inbox.withLock { $0.add(work) })
     }
 
-    private func perform(_ duty: Inbox.Duty) {
-        switch duty {
+    private func perform(_ followUp: Inbox.FollowUp) {
+        switch followUp {
         case .nothing: break
         case .wake: waker.signal()
-        case .runAside: startAside()
+        case .runLateWork: startLateWork()
         }
     }
 
@@ -215,7 +215,7 @@ package final class EventLoop: Sendable {
     private func wait() {
         guard let spinWait = state.spinWait else { return state.wait(mayWait: inbox.withLock { $0.fallAsleep() }) }
         let begin = SystemClock.now()
-        if !spinWait.staysAwake || !state.stayAwake(from: begin, hasMail: { inbox.withLock { !$0.isEmpty } }) {
+        if !spinWait.shouldSpin || !state.spin(from: begin, hasSubmittedWork: { inbox.withLock { !$0.isEmpty } }) {
             state.wait(mayWait: inbox.withLock { $0.fallAsleep() })
         }
         state.spinWait?.waited(nanoseconds: state.now.nanoseconds - begin.nanoseconds)
@@ -249,28 +249,28 @@ package final class EventLoop: Sendable {
         let left = state.takeBatch()
         state.clear()
         owner.store(0, ordering: .relaxed)
-        let (waiters, duty) = inbox.withLock { inbox in
+        let (waiters, followUp) = inbox.withLock { inbox in
             inbox.putBack(left)
             return inbox.end()
         }
-        perform(duty)
+        perform(followUp)
         for waiter in waiters { waiter.resume() }
     }
 
     /// Runs work submitted after shutdown on a new thread, or on the calling thread if no thread can be created.
-    private func startAside() {
+    private func startLateWork() {
         do throws(SystemError) {
-            _ = try ThreadHandle(name: name) { [self] in runAside() }
+            _ = try ThreadHandle(name: name) { [self] in runLateWork() }
         } catch {
-            runAside()
+            runLateWork()
         }
     }
 
-    private func runAside() {
+    private func runLateWork() {
         owner.store(ThreadHandle.currentID, ordering: .relaxed)
         while true {
             let hasMore = inbox.withLock { inbox in
-                if inbox.takeAside(into: &state.batch) { return true }
+                if inbox.takeLateWork(into: &state.batch) { return true }
                 owner.store(0, ordering: .relaxed)
                 return false
             }

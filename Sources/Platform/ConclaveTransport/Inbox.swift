@@ -12,32 +12,32 @@ struct Inbox {
 
     /// What the caller must do after changing the inbox: nothing, wake the loop, or start a thread to run work that
     /// arrived after the loop ended.
-    enum Duty { case nothing, wake, runAside }
+    enum FollowUp { case nothing, wake, runLateWork }
 
     private(set) var phase = Phase.running
     private var items: [Work] = []
     /// The loop waits, or is about to, and has not been woken since.
     private var isAsleep = false
     /// Whether a temporary thread is running work that arrived after the loop ended.
-    private var isRunningAside = false
+    private var isRunningLateWork = false
     private var endWaiters: [CheckedContinuation<Void, Never>] = []
 
-    mutating func add(_ work: @escaping Work) -> Duty {
+    mutating func add(_ work: @escaping Work) -> FollowUp {
         items.append(work)
-        return dutyAfterChange()
+        return followUpAfterChange()
     }
 
-    mutating func stop() -> Duty {
+    mutating func stop() -> FollowUp {
         guard phase == .running else { return .nothing }
         phase = .stopping
-        return dutyAfterChange()
+        return followUpAfterChange()
     }
 
-    private mutating func dutyAfterChange() -> Duty {
+    private mutating func followUpAfterChange() -> FollowUp {
         if phase == .ended {
-            guard !isRunningAside else { return .nothing }
-            isRunningAside = true
-            return .runAside
+            guard !isRunningLateWork else { return .nothing }
+            isRunningLateWork = true
+            return .runLateWork
         }
         guard isAsleep else { return .nothing }
         isAsleep = false
@@ -66,11 +66,11 @@ struct Inbox {
 
     /// Marks the loop as ended. Returns the tasks waiting for that, and whether a temporary thread must run leftover
     /// work.
-    mutating func end() -> (waiters: [CheckedContinuation<Void, Never>], duty: Duty) {
+    mutating func end() -> (waiters: [CheckedContinuation<Void, Never>], followUp: FollowUp) {
         phase = .ended
         let waiters = endWaiters
         endWaiters = []
-        return (waiters, items.isEmpty ? .nothing : dutyAfterChange())
+        return (waiters, items.isEmpty ? .nothing : followUpAfterChange())
     }
 
     /// Registers a task that waits for the loop to end. Returns `false` if the loop has already ended.
@@ -82,9 +82,9 @@ struct Inbox {
 
     /// Gives the temporary thread its next batch of late work. Returns `false` if there is none, and the thread must
     /// then exit.
-    mutating func takeAside(into batch: inout [Work]) -> Bool {
+    mutating func takeLateWork(into batch: inout [Work]) -> Bool {
         guard !items.isEmpty else {
-            isRunningAside = false
+            isRunningLateWork = false
             return false
         }
         swap(&items, &batch)

@@ -92,12 +92,12 @@ package final class Listener {
             case .accepted(let accepted, let peer): onAccept(accepted, peer)
             case .aborted: continue
             case .wouldBlock: return
-            case .failed(let errno): return rest(after: errno)
+            case .failed(let errno): return backOff(after: errno)
             }
         }
     }
 
-    private func rest(after errno: Errno) {
+    private func backOff(after errno: Errno) {
         let closed = errno.isDescriptorShortage ? dropWaiting() : 0
         if let watch { loop.update(watch, to: []) }
         let end = loop.now.advanced(byMilliseconds: Self.pauseMilliseconds)

@@ -39,12 +39,14 @@ final class LoopState {
     }
 
     /// Polls without sleeping until there is work or the time limit for spinning has passed.
-    /// - Parameter hasMail: whether another thread has submitted work.
+    /// - Parameter hasSubmittedWork: whether another thread has submitted work.
     /// - Returns: whether there is work to do.
-    func stayAwake(from begin: Instant, hasMail: () -> Bool) -> Bool {
+    func spin(from begin: Instant, hasSubmittedWork: () -> Bool) -> Bool {
         repeat {
             wait(mayWait: false)
-            if poller.eventCount > 0 || hasMail() || timers.nextDeadline ?? .distantFuture <= now { return true }
+            if poller.eventCount > 0 || hasSubmittedWork() || timers.nextDeadline ?? .distantFuture <= now {
+                return true
+            }
         } while now.nanoseconds - begin.nanoseconds < SpinWait.nanoseconds
         return false
     }

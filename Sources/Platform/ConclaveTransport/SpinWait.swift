@@ -8,26 +8,26 @@
 package struct SpinWait {
     /// The longest time that a loop spins.
     package static let nanoseconds: Int64 = 60_000
-    private static let longestRest = 256
+    private static let backoffLimit = 256
 
     private var wereShort = (beforeLast: false, last: false)
-    /// The backoff after a spin that found no work, because the awaited thread may need this processor. `rest` is the
-    /// number of waits that must still sleep, and `nextRest` is the backoff after the next failed spin.
-    private var rest = 0
-    private var nextRest = 1
+    /// The backoff after a spin that found no work, because the awaited thread may need this processor. `backoff` is the
+    /// number of waits that must still sleep, and `nextBackoff` is the backoff after the next failed spin.
+    private var backoff = 0
+    private var nextBackoff = 1
 
     package init() {}
 
-    package var staysAwake: Bool { wereShort.beforeLast && rest == 0 }
+    package var shouldSpin: Bool { wereShort.beforeLast && backoff == 0 }
 
     package mutating func waited(nanoseconds: Int64) {
         let isShort = nanoseconds < Self.nanoseconds
-        if !staysAwake {
-            rest = max(0, rest - 1)
+        if !shouldSpin {
+            backoff = max(0, backoff - 1)
         } else if isShort {
-            nextRest = max(1, nextRest - 1 - nextRest / 8)
+            nextBackoff = max(1, nextBackoff - 1 - nextBackoff / 8)
         } else {
-            (rest, nextRest) = (nextRest, min(Self.longestRest, nextRest * 4))
+            (backoff, nextBackoff) = (nextBackoff, min(Self.backoffLimit, nextBackoff * 4))
         }
         wereShort = (wereShort.last, isShort)
     }

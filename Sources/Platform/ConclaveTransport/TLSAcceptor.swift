@@ -37,12 +37,12 @@ package final class TLSAcceptor {
     private var serial = 0
     private var all: [Int: TLSHandshake] = [:]
     /// The running handshakes by serial number, each with the time at which it was admitted.
-    private var underWay: [Int: Instant] = [:]
+    private var running: [Int: Instant] = [:]
     private var waiting = RingBuffer<Int>()
     /// The running handshakes that are ready for their next step.
     private var due = RingBuffer<Int>()
     private var nextEviction = Instant.start
-    private var isEnrolled = false
+    private var isTurnEndScheduled = false
     private var timer: TimerToken?
     /// The number of handshakes evicted because the limit on concurrent handshakes was reached.
     package private(set) var evictions = 0
@@ -66,48 +66,48 @@ package final class TLSAcceptor {
         serial += 1
         let number = serial
         let handshake = TLSHandshake(loop, socket, context, .accepting, options.timeoutMilliseconds) { [self] in
-            (all[number], underWay[number]) = (nil, nil)
-            enroll()
+            (all[number], running[number]) = (nil, nil)
+            scheduleTurnEnd()
             completion($0)
         }
         (handshake.allowsPlain, handshake.alertsPlainClients) = (allowsPlain, options.alertsPlainClients)
-        handshake.pace = { [self] in
+        handshake.scheduleStep = { [self] in
             if $0.hasBegun { due.append(number) } else { waiting.append(number) }
-            enroll()
+            scheduleTurnEnd()
         }
         all[number] = handshake
     }
 
     /// Closes the oldest connection whose handshake has not started, or the oldest connection if all have started.
     package func makeRoom() {
-        guard let oldest = all.keys.filter({ underWay[$0] == nil }).min() ?? all.keys.min() else { return }
+        guard let oldest = all.keys.filter({ running[$0] == nil }).min() ?? all.keys.min() else { return }
         all[oldest]?.fail(Self.tooSlow)
     }
 
     /// Closes all pending connections without calling their completions.
     package func close() {
         for handshake in all.values { handshake.cancel() }
-        (all, underWay) = ([:], [:])
+        (all, running) = ([:], [:])
     }
 
     private static let tooSlow = SecurityError("the TLS handshake stalled while others waited")
 
-    private func enroll() {
-        guard !isEnrolled, !due.isEmpty || !waiting.isEmpty else { return }
-        isEnrolled = true
+    private func scheduleTurnEnd() {
+        guard !isTurnEndScheduled, !due.isEmpty || !waiting.isEmpty else { return }
+        isTurnEndScheduled = true
         loop.atTurnEnd(self)
     }
 
     private func admit() -> Int? {
         while let first = waiting.first, all[first] == nil { _ = waiting.popFirst() }
         guard !waiting.isEmpty else { return nil }
-        if underWay.count >= options.places, let oldest = underWay.min(by: { $0.value < $1.value }) {
+        if running.count >= options.places, let oldest = running.min(by: { $0.value < $1.value }) {
             let end = max(nextEviction, oldest.value.advanced(byMilliseconds: options.graceMilliseconds))
             guard end <= loop.now else {
                 if let timer { loop.cancel(timer) }
                 timer = loop.schedule(at: end) { [weak self] in
                     self?.timer = nil
-                    self?.enroll()
+                    self?.scheduleTurnEnd()
                 }
                 return nil
             }
@@ -116,20 +116,20 @@ package final class TLSAcceptor {
             all[oldest.key]?.fail(Self.tooSlow)
         }
         guard let next = waiting.popFirst() else { return nil }
-        underWay[next] = loop.now
+        running[next] = loop.now
         return next
     }
 }
 
 extension TLSAcceptor: TurnEndHandler {
     func turnEnded() {
-        isEnrolled = false
+        isTurnEndScheduled = false
         for step in 0..<Self.stepsPerTurn {
             // Running handshakes have priority, except in the first step of each turn. Otherwise peers that trickle
             // bytes could keep new connections waiting for ever.
             guard let next = (step == 0 ? admit() : nil) ?? due.popFirst() ?? admit() else { return }
             all[next]?.step()
         }
-        enroll()
+        scheduleTurnEnd()
     }
 }

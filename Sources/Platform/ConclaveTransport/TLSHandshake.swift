@@ -28,10 +28,10 @@ package final class TLSHandshake {
     private var watch: WatchToken?
     private var timer: TimerToken?
     private var records: [UInt8] = []
-    private var isAgreed = false
-    private var hasHeard = false
+    private var isComplete = false
+    private var hasReceived = false
     /// Asks the scheduler to call ``step()`` when it has capacity. If this is `nil`, each step runs immediately.
-    var pace: ((TLSHandshake) -> Void)?
+    var scheduleStep: ((TLSHandshake) -> Void)?
     var allowsPlain = false
     var alertsPlainClients = false
 
@@ -72,10 +72,10 @@ package final class TLSHandshake {
     func step() {
         guard !isOver else { return }
         var bytes: [UInt8] = []
-        if !isAgreed, records.isEmpty {
+        if !isComplete, records.isEmpty {
             switch loop.receive(from: socket, { span in span.withUnsafeBufferPointer { bytes += $0 } }) {
             case .bytes(0), .failed: return peerLeft()
-            case .bytes: hasHeard = true
+            case .bytes: hasReceived = true
             case .wouldBlock: break
             }
         }
@@ -87,7 +87,7 @@ package final class TLSHandshake {
                 engine = try TLSEngine(context, role)
                 startTimer()
             }
-            if let engine, !isAgreed { isAgreed = try engine.shake(bytes.span, records: &records) }
+            if let engine, !isComplete { isComplete = try engine.shake(bytes.span, records: &records) }
         } catch {
             return fail(error)
         }
@@ -98,7 +98,9 @@ package final class TLSHandshake {
         guard let completion = release() else { return }
         if records.isEmpty {
             socket.close()
-        } else if let last = try? Connection(loop: loop, socket: socket, peerAddress: nil, delegate: Deaf()) {
+        } else if let last = try? Connection(
+            loop: loop, socket: socket, peerAddress: nil, delegate: DiscardingDelegate())
+        {
             // Close gracefully, because an immediate close could reset the connection before the peer reads the alert.
             // If `Connection` cannot be created, its initialiser closes the socket.
             last.send(records)
@@ -116,7 +118,7 @@ package final class TLSHandshake {
             case .failed: records = []
             }
         }
-        if isAgreed, records.isEmpty {
+        if isComplete, records.isEmpty {
             let engine = engine
             release()?(.open(socket, engine))
         } else if let watch {
@@ -125,7 +127,7 @@ package final class TLSHandshake {
     }
 
     private func peerLeft() {
-        if case .dialling(let host, let port) = role, !hasHeard {
+        if case .dialling(let host, let port) = role, !hasReceived {
             return fail(SecurityError("\(host):\(port) does not speak TLS on this port, or takes no more connections"))
         }
         if let engine { return fail(SecurityError("\(engine.peerName) disconnected during the TLS handshake")) }
@@ -151,7 +153,7 @@ package final class TLSHandshake {
     private func release() -> ((Outcome) -> Void)? {
         if let watch { loop.remove(watch) }
         stopTimer()
-        defer { (watch, engine, pace, completion) = (nil, nil, nil, nil) }
+        defer { (watch, engine, scheduleStep, completion) = (nil, nil, nil, nil) }
         return completion
     }
 }
@@ -177,9 +179,9 @@ extension TLSHandshake: ReadinessHandler {
             }
         }
         // Handle a broken socket immediately, because the poller would report it again in every turn.
-        guard let pace, let watch, !readiness.isBroken else { return step() }
+        guard let scheduleStep, let watch, !readiness.isBroken else { return step() }
         loop.update(watch, to: [])
-        pace(self)
+        scheduleStep(self)
     }
 
     package func abandoned() {
@@ -188,7 +190,7 @@ extension TLSHandshake: ReadinessHandler {
     }
 }
 
-private final class Deaf: ConnectionDelegate {
+private final class DiscardingDelegate: ConnectionDelegate {
     func connection(_ connection: Connection, received bytes: Span<UInt8>) {}
     func connection(_ connection: Connection, closed reason: CloseReason) {}
 }

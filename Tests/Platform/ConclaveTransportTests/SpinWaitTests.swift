@@ -6,8 +6,8 @@ struct SpinWaitTests {
     private func count(_ isShort: (_ wait: Int, _ isAwake: Bool) -> Bool) -> (won: Int, lost: Int) {
         var (spinWait, won, lost) = (SpinWait(), 0, 0)
         for wait in 0..<10_000 {
-            let isShort = isShort(wait, spinWait.staysAwake)
-            if spinWait.staysAwake { if isShort { won += 1 } else { lost += 1 } }
+            let isShort = isShort(wait, spinWait.shouldSpin)
+            if spinWait.shouldSpin { if isShort { won += 1 } else { lost += 1 } }
             spinWait.waited(nanoseconds: isShort ? SpinWait.nanoseconds - 1 : SpinWait.nanoseconds)
         }
         return (won, lost)

@@ -48,7 +48,7 @@ package final class Job: Sendable {
 
     private static let killPauseMilliseconds = 20
     /// After this many rounds of SIGKILL, about two seconds, the user is warned that part of the job may still run.
-    private static let patientKillRounds = 100
+    private static let killRoundsBeforeWarning = 100
 
     private init(guardian: Int32, channel: FileDescriptor, warn: @escaping @Sendable (String) -> Void) {
         self.warn = warn
@@ -224,15 +224,15 @@ package final class Job: Sendable {
         if isRunning, let command { kill(command, SIGKILL) }
         #endif
         // One list of processes can miss a process that is just being started, but two in a row do not.
-        var (emptyLooks, rounds) = (0, 0)
-        while emptyLooks < 2 {
-            emptyLooks = GuardRegistry.killOrphans(group: Self.sharesTerminal ? nil : command) ? emptyLooks + 1 : 0
+        var (emptySurveys, rounds) = (0, 0)
+        while emptySurveys < 2 {
+            emptySurveys = GuardRegistry.killOrphans(group: Self.sharesTerminal ? nil : command) ? emptySurveys + 1 : 0
             rounds += 1
             if rounds == 1 { warn("its \(JobGuard.name) has died; killing the job") }
-            if rounds == Self.patientKillRounds {
+            if rounds == Self.killRoundsBeforeWarning {
                 warn("a part of the job may still run, so nothing is released; end that part, and then this process")
             }
-            let (isStuck, signal) = (rounds >= Self.patientKillRounds, undeliveredSignal.load(ordering: .relaxed))
+            let (isStuck, signal) = (rounds >= Self.killRoundsBeforeWarning, undeliveredSignal.load(ordering: .relaxed))
             // The session is not closed, so the lock stays taken until the session expires.
             if isStuck, signal != 0 { Signals.end(by: Signal(rawValue: signal)) }
             ThreadHandle.pause(milliseconds: Self.killPauseMilliseconds * (isStuck ? 10 : 1))

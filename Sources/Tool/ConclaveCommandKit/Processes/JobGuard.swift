@@ -69,7 +69,7 @@ package enum JobGuard {
             words[0], Array(words.dropFirst()), environment: ProcessEnvironment.entries(of: ProcessEnvironment.all))
         spawn.group = settings.sharesGroup ? .existing(settings.outerGroup) : .own
         do {
-            if let will = try GuardedJob(settings, spawn)?.attend() { try await closeSession(will) }
+            if let will = try GuardedJob(settings, spawn)?.supervise() { try await closeSession(will) }
             return ExitCode.success
         } catch {
             try? FileDescriptor.standardError.writeAll(Array("\(name): \(error)\n".utf8))
@@ -140,9 +140,9 @@ private final class GuardedJob {
 
     /// Supervises the job until it is over, and kills the job if supervision fails.
     /// - Returns: the session to close now, if any.
-    func attend() throws(SystemError) -> SessionWill? {
+    func supervise() throws(SystemError) -> SessionWill? {
         do {
-            try leaveFiles()
+            try releaseStandardStreams()
             return try followJob()
         } catch {
             if !machine.isOver { perform([.kill]) }
@@ -152,7 +152,7 @@ private final class GuardedJob {
 
     /// Redirects the guard's standard input and output to /dev/null, so that the guard does not keep a pipe open after
     /// the job has closed it.
-    private func leaveFiles() throws(SystemError) {
+    private func releaseStandardStreams() throws(SystemError) {
         let nothing = try FileDescriptor.reserve()
         dup2(nothing.rawValue, 0)
         dup2(nothing.rawValue, 1)
@@ -160,7 +160,7 @@ private final class GuardedJob {
     }
 
     private func followJob() throws(SystemError) -> SessionWill? {
-        let ends = EndBox()
+        let ends = ExitQueue()
         var poller = try SystemPoller()
         defer { poller.close() }
         try poller.add(settings.channel, key: 0, interest: .readable)
@@ -259,7 +259,7 @@ private final class GuardedJob {
 
 /// Passes the exit statuses of children from the reaping thread to the main loop. A `nil` entry means that no child is
 /// left.
-private final class EndBox: Sendable {
+private final class ExitQueue: Sendable {
     typealias End = (id: Int32, status: Int32)?
 
     private let ends = Mutex<[End]>([])

@@ -2,11 +2,11 @@ import ConclaveIdentity
 import ConclaveSystem
 
 /// The private key with which this side authenticates itself, and the certificates that it sends to the peer.
-struct OwnKey: Sendable {
-    let key: Owned
+struct LocalKey: Sendable {
+    let key: OpenSSLObject
     let certificate: Certificate
     /// The certificates to send, starting with the key's own certificate.
-    let chain: [Owned]
+    let chain: [OpenSSLObject]
     /// The parsed certificates of the CAs in the chain, starting with the direct issuer.
     let issuers: [Certificate]
 
@@ -24,7 +24,7 @@ struct OwnKey: Sendable {
         }
         let now = CalendarTime(SystemClock.wallTime())
         let results = entries.map { entry in
-            Result { () throws(SecurityError) in try OwnKey(entry, in: store, path: file.path, at: now, library) }
+            Result { () throws(SecurityError) in try LocalKey(entry, in: store, path: file.path, at: now, library) }
         }
         guard let first = results.first else { throw SecurityError("\(file.path) has no private key") }
         // Skip unreadable keys. If no key is readable, the first key's error is thrown below.
@@ -36,8 +36,8 @@ struct OwnKey: Sendable {
     private init(_ entry: KeyStore.Entry, in store: KeyStore, path: String, at now: CalendarTime, _ library: OpenSSL)
         throws(SecurityError)
     {
-        var objects: [[UInt8]: Owned] = [:]
-        let key: Owned
+        var objects: [[UInt8]: OpenSSLObject] = [:]
+        let key: OpenSSLObject
         do throws(SecurityError) {
             key = try entry.key.get()
             for der in entry.certificates { objects[der] = try library.certificate(der) }

@@ -3,7 +3,7 @@ import ConclaveIdentity
 
 /// Verifies the peer against a ``TrustStore`` and keeps the result. It runs during the handshake, so that a rejected
 /// peer receives a TLS alert.
-final class PeerCheck {
+final class PeerVerifier {
     /// The result of the verification, or `nil` until the peer has presented a certificate that can be parsed.
     private(set) var verdict: (leaf: Certificate, result: Result<CertificatePath, CertificateRefusal>)?
     /// `nil` accepts every peer. That is used only when a context tests a handshake with itself.
@@ -15,12 +15,12 @@ final class PeerCheck {
         self.use = use
     }
 
-    func judge(resumed leaf: Certificate) { if let trust { verdict = (leaf, trust.verify(resumed: leaf, as: use)) } }
+    func verify(resumed leaf: Certificate) { if let trust { verdict = (leaf, trust.verify(resumed: leaf, as: use)) } }
 
     /// Verifies the peer's certificate chain in place of OpenSSL's built-in verification.
     ///
     /// - Returns: whether the handshake may continue.
-    func judge(_ check: OpaquePointer?, _ library: OpenSSL) -> Bool {
+    func verify(_ check: OpaquePointer?, _ library: OpenSSL) -> Bool {
         guard let trust else { return true }
         let object = library.X509_STORE_CTX_get0_cert(check)
         // A certificate that cannot be parsed leaves no verdict. It is rejected, and OpenSSL's own error is reported.

@@ -3,15 +3,15 @@ import ConclaveIdentity
 
 /// The buffers from which OpenSSL reads, and to which it writes, TLS records. A custom BIO exposes them, which saves
 /// one copy in each direction.
-final class RecordWindow {
+final class RecordBuffers {
     /// The unread bytes from the peer. The pointer is valid only during a call of `TLSEngine`.
     var incoming = UnsafeRawBufferPointer(start: nil, count: 0)
     var outgoing: [UInt8] = []
     /// The certificate check of this connection. It is stored here so that OpenSSL's callback can reach it through the
     /// BIO.
-    let check: PeerCheck
+    let check: PeerVerifier
 
-    init(_ check: PeerCheck) { self.check = check }
+    init(_ check: PeerVerifier) { self.check = check }
 
     /// Creates a BIO that must not outlive this object.
     func makeBIO() -> OpaquePointer? {
@@ -24,8 +24,8 @@ final class RecordWindow {
     /// The callback with which OpenSSL verifies a peer's certificates.
     static let verify: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = { check, _ in
         let connection = library.X509_STORE_CTX_get_ex_data(check, library.SSL_get_ex_data_X509_STORE_CTX_idx())
-        guard let connection, let window = window(of: library.SSL_get_rbio(connection)) else { return 0 }
-        return window.check.judge(check, library) ? 1 : 0
+        guard let connection, let buffers = buffers(of: library.SSL_get_rbio(connection)) else { return 0 }
+        return buffers.check.verify(check, library) ? 1 : 0
     }
 
     // SAFETY: The initialiser runs once, and nothing changes or frees the method afterwards.
@@ -36,20 +36,20 @@ final class RecordWindow {
         }
         _ = library.BIO_meth_set_read(method) { bio, memory, room in
             let readAgain: Int32 = 1 | 8
-            guard let window = window(of: bio), let start = window.incoming.baseAddress, !window.incoming.isEmpty
+            guard let buffers = buffers(of: bio), let start = buffers.incoming.baseAddress, !buffers.incoming.isEmpty
             else {
                 library.BIO_set_flags(bio, readAgain)
                 return -1
             }
             library.BIO_clear_flags(bio, readAgain)
-            let count = min(Int(room), window.incoming.count)
+            let count = min(Int(room), buffers.incoming.count)
             memory?.copyMemory(from: start, byteCount: count)
-            window.incoming = UnsafeRawBufferPointer(rebasing: window.incoming[count...])
+            buffers.incoming = UnsafeRawBufferPointer(rebasing: buffers.incoming[count...])
             return Int32(count)
         }
         _ = library.BIO_meth_set_write(method) { bio, memory, count in
             let bytes = UnsafeBufferPointer(start: memory?.assumingMemoryBound(to: UInt8.self), count: Int(count))
-            window(of: bio)?.outgoing.append(contentsOf: bytes)
+            buffers(of: bio)?.outgoing.append(contentsOf: bytes)
             return count
         }
         _ = library.BIO_meth_set_ctrl(method) { _, command, _, _ in
@@ -63,6 +63,6 @@ final class RecordWindow {
 // SAFETY: This file's code runs only for an existing `TLSContext`, and creating one requires that OpenSSL has loaded.
 private let library = try! OpenSSL.shared.get()
 
-private func window(of bio: OpaquePointer?) -> RecordWindow? {
-    library.BIO_get_data(bio).map { Unmanaged<RecordWindow>.fromOpaque($0).takeUnretainedValue() }
+private func buffers(of bio: OpaquePointer?) -> RecordBuffers? {
+    library.BIO_get_data(bio).map { Unmanaged<RecordBuffers>.fromOpaque($0).takeUnretainedValue() }
 }

@@ -6,8 +6,8 @@ import Synchronization
 /// without TLS and different CAs can share a name.
 ///
 /// A CA may first appear in a handshake, so each pair of CA and list is verified on first use. The type is thread-safe.
-final class ListSignatures: Sendable {
-    private let lists: [Owned]
+final class CRLSignatures: Sendable {
+    private let lists: [OpenSSLObject]
     private let library: OpenSSL
     /// Cached results, keyed by the DER certificate of an accepted CA and then by the index of the list.
     private let verdicts = Mutex<[[UInt8]: [Int: Bool]]>([:])

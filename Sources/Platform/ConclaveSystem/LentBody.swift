@@ -33,7 +33,7 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
         }
         guard lent.hasEnded.load(ordering: .acquiring), let result = lent.result.take() else {
             preconditionFailure(
-                "a borrower has returned before the body: instruments must wait for what they are given")
+                "an instrument returned while the operation that it wraps was still running")
         }
         return result
     }

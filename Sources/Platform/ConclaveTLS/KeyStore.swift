@@ -84,7 +84,7 @@ struct KeyStore {
     }
 
     private mutating func take(_ store: PKCS12File) throws(SecurityError) {
-        let (all, advice) = (store.bags.certificates, "keytool -importcert marks one")
+        let (all, advice) = (store.bags.certificates, "use keytool -importcert to mark one")
         entries = store.keys.map { Entry(key: $0, certificates: all, areChain: false) }
         var owns: [[UInt8]] = []
         for der in all {
@@ -97,9 +97,9 @@ struct KeyStore {
             // Java trusts nothing in a file without keys or marked certificates. Such a file can only be meant as a
             // trust store, and earlier releases trust all of its certificates.
             trusted = all
-            remark = "no certificate in \(file.path) is marked as trusted: all count here, and none in Java; \(advice)"
+            remark = "no certificate in \(file.path) is marked as trusted: Conclave trusts all, Java none; \(advice)"
         } else if all.count > trusted.count {
-            remark = "no CA in \(file.path) is marked as trusted, and the chain of its key does not count; \(advice)"
+            remark = "no CA in \(file.path) is marked as trusted, and the chain of its key is not trusted; \(advice)"
         }
     }
 }

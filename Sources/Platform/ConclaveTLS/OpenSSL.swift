@@ -35,7 +35,7 @@ struct OpenSSL: @unchecked Sendable {
             if let reason = conclave_tls_open(file, &found).map({ String(cString: $0) }) {
                 reasons.append(reason.hasPrefix(file) ? reason : "\(file): \(reason)")
             } else if found.OPENSSL_init_ssl(noCleanupAtExit | errorTexts, nil) != 1 {
-                reasons.append("\(file): does not start")
+                reasons.append("\(file): failed to initialise")
             } else {
                 let functions = UnsafeMutablePointer<conclave_tls_functions>.allocate(capacity: 1)
                 functions.initialize(to: found)

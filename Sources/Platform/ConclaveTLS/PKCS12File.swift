@@ -25,7 +25,7 @@ struct PKCS12File {
             _ = try open(or: wrongPassword) { word, count in
                 file.use { library.PKCS12_verify_mac($0, word, count) == 1 ? $0 : nil }
             }
-            wrongPassword = SecurityError("the password fits its checksum, but its entries have another one")
+            wrongPassword = SecurityError("the password matches the file's checksum, but its entries have another one")
             wrongKeyPassword = JavaKeyStore.otherKeyPassword
         }
         guard let parts = file.use({ library.PKCS12_unpack_authsafes($0) }) else {

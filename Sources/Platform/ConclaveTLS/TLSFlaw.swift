@@ -33,7 +33,9 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
         if own.issuers.isEmpty, let issuer = before.issuers.first, certificate.issuer.mayBe(issuer.asIssuer),
             !issuer.issuer.mayBe(issuer.asIssuer)
         {
-            flaws.append(TLSFlaw(kind: .noChain, description: "\(what) comes without that of its CA \(issuer.subject)"))
+            flaws.append(
+                TLSFlaw(
+                    kind: .noChain, description: "\(what) comes without the certificate of its CA \(issuer.subject)"))
         }
         let lost = before.certificate.hosts.filter { !new.library.isCertificate(own.chain[0], for: $0) }
         if !lost.isEmpty, new.settings.uses.contains(.server) {
@@ -73,7 +75,8 @@ private struct FlawFinder {
         if certificate.end < now { add(.expired, "\(own) expired on \(certificate.end)") }
         for use in settings.uses where !certificate.allows(use) {
             let isDialling = use == .client && settings.peersExpect != nil
-            let advice = isDialling ? "; conclave.ssl.quorum.clientKeyStore.location names another for that" : ""
+            let advice =
+                isDialling ? "; conclave.ssl.quorum.clientKeyStore.location can name a separate client certificate" : ""
             add(.wrongUse(use), "\(own) is not for use as a \(use) (extended key usage)\(advice)")
         }
     }
@@ -114,7 +117,7 @@ private struct FlawFinder {
         if let remark = trust.remark { add(.remark, remark) }
         if !context.unknownSuites.isEmpty {
             let suites = context.unknownSuites.joined(separator: ", ")
-            add(.remark, "\(settings.keyPrefix)ciphersuites: this OpenSSL lacks \(suites); the others count")
+            add(.remark, "\(settings.keyPrefix)ciphersuites: this OpenSSL lacks \(suites); the other suites are used")
         }
         guard let revocations = trust.revocations else { return }
         for list in revocations.expired(at: now) {

@@ -98,7 +98,7 @@ package final class TLSSource: Sendable {
         for flaw in TLSFlaw.all(in: try TLSContext(old.settings, nil, trust, old.library), at: now) {
             guard case .noList(let issuer) = flaw.kind, flaw.isWorse(than: old, [], at: now) else { continue }
             lists += old.trust.encodedLists.filter { $0.issuer == issuer }.map(\.der)
-            kept.append("\(flaw) once its old CRL has ended, or after a restart")
+            kept.append("\(flaw) once its old CRL has expired, or after a restart")
         }
         return lists.isEmpty ? trust : try TrustStore(old.settings, keeping: lists, old.library)
     }

@@ -163,7 +163,7 @@ struct RevocationTests {
         let source = try TLSSource(
             root.context(renew("zk1", chain: issuing.certificatePEM)) { $0.uses = [.server] }.settings)
         _ = try renew("zk1", chain: "")
-        #expect(source.refresh().problem?.description.hasSuffix("without that of its CA CN=issuing") == true)
+        #expect(source.refresh().problem?.description.hasSuffix("without the certificate of its CA CN=issuing") == true)
         _ = try renew("zk2", chain: issuing.certificatePEM)
         #expect(source.refresh().remarks.map { $0.hasSuffix("is no longer for zk1") } == [true])
     }

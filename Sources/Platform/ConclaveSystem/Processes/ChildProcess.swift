@@ -61,7 +61,7 @@ package final class ChildProcess: Sendable {
             if case .success(let processID) = result { Self.reap(processID, outcome) }
         }
         // Blocking here is acceptable, because starting a process takes about a millisecond.
-        guard let result = started.receive().first else { preconditionFailure("the queue was closed by nobody") }
+        guard let result = started.receive().first else { preconditionFailure("the queue is never closed") }
         processID = try result.get()
     }
 

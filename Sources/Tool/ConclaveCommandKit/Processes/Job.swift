@@ -73,7 +73,7 @@ package final class Job: Sendable {
         guard let name = words.first else { throw ToolFailure("no command to run") }
         guard let tool else {
             throw ToolFailure(
-                "cannot run \(name): the tool does not find its own program file", status: ExitCode.notExecutable)
+                "cannot run \(name): the tool cannot find its own executable", status: ExitCode.notExecutable)
         }
         let bytes = ProcessEnvironment.words(words)
         let program = try ProgramPath.find(bytes[0], along: environment["PATH"])

@@ -15,7 +15,7 @@ struct ServiceNotifier: Sendable {
         var (target, name) = (sockaddr_un(), Array(address.utf8))
         let room = MemoryLayout.size(ofValue: target.sun_path)
         guard address.hasPrefix("/") || address.hasPrefix("@"), name.count < room else {
-            throw SystemError("the address of a local socket", errno: .invalid)
+            throw SystemError("not a valid Unix socket address", errno: .invalid)
         }
         if address.hasPrefix("@") { name[0] = 0 }
         target.sun_family = sa_family_t(AF_UNIX)

@@ -1,10 +1,11 @@
-"""Builds the package as a dependency with `-suppress-warnings`, as Xcode and Swift Build do."""
+"""Uses the package as a dependency: a type-check for macOS, and a build with `-suppress-warnings` as in Xcode."""
 import json
+import re
 import tempfile
 from pathlib import Path
 
-from . import manifest
-from .sdk import run
+from . import checking, manifest
+from .sdk import SDK, run
 
 USER = """// swift-tools-version: 6.2
 import PackageDescription
@@ -13,6 +14,39 @@ let package = Package(
     name: "user", platforms: [.macOS(.v15)], dependencies: [.package(name: "conclave", path: PATH)],
     targets: [.target(name: "User", dependencies: [.product(name: "Recipes", package: "conclave")])])
 """
+
+# The package has an `Array.span` of its own. A user's code must still get the standard library's, which needs macOS 26.
+SPAN = """
+import ConclaveCore
+
+func length(of bytes: [UInt8]) -> Int {
+    if #available(macOS 26, *) { return bytes.span.count }
+    return bytes.count
+}
+"""
+
+
+def check_first_program(root: Path, sdk: SDK, package: manifest.Package) -> list[str]:
+    """Type-checks the README's first program without package access, for the macOS that the README's manifest declares."""
+    readme = (root / "README.md").read_text(encoding="utf-8")
+    version = re.findall(r"\.macOS\(\.v(\d+)\)", readme)[0]
+    if package.macos_version != f"{version}.0":
+        return [f"dependency: the README declares macOS {version}, but the package needs {package.macos_version}"]
+    program = re.findall(r"(?s)```swift\n(.*?)```", readme)[0]
+
+    def complaint(code: str) -> str:
+        main = sdk.folder / "main.swift"
+        main.write_text(code, encoding="utf-8")
+        user = manifest.Module("User", sdk.folder, (main,), is_c=False, is_in_product=False,
+                               dependencies=tuple(module.name for module in package.closure(["Recipes"])),
+                               flags=("-module-name", "User", "-swift-version", "6", "-warnings-as-errors"))
+        return run(checking.body_check(sdk, package, user))
+
+    if failure := complaint(program) or complaint(SPAN):
+        return [f"dependency: a user's program does not compile for macOS {version}:\n{failure}"]
+    if "only available in macOS 26" not in complaint(SPAN.replace("#available(macOS 26, *)", "!bytes.isEmpty")):
+        return ["dependency: a user's `array.span` is not the standard library's"]
+    return []
 
 
 def build(root: Path, is_strict: bool) -> str:

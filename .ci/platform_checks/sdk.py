@@ -27,8 +27,6 @@ def systems(macos_version: str) -> list[System]:
         System("macos", f"arm64-apple-macos{macos_version}", "Darwin", ("any-darwin-any",)),
         System("musl", "x86_64-swift-linux-musl", "Musl",
                ("any-linux-any", "x86-linux-any", "generic-musl", "x86_64-linux-musl")),
-        System("arm64", "aarch64-unknown-linux-gnu", "Glibc",
-               ("any-linux-any", "aarch64-linux-any", "generic-glibc", "aarch64-linux-gnu")),
     ]
 
 
@@ -56,7 +54,7 @@ def run(words: list[str], environment: dict[str, str] | None = None) -> str:
 
 
 def interface(name: str) -> tuple[str, list[str]]:
-    """The toolchain's own interface of a module of the standard library without what ties it to Linux, and its settings.
+    """The toolchain's own interface of a module, without what ties it to Linux, and its settings.
 
     It carries the real marks of availability for Apple's systems.
     """
@@ -99,15 +97,18 @@ class SDK:
             return
         shutil.rmtree(self.folder, ignore_errors=True)
         self.lay_out(wheel)
-        for name in ("Swift", "SwiftOnoneSupport", "_Concurrency", "_StringProcessing", "Synchronization"):
+        is_macos = self.system.name == "macos"
+        for name in ("Swift", "SwiftOnoneSupport", "_Concurrency", "_StringProcessing", "Synchronization",
+                     *(["Testing"] if is_macos else [])):
             source = self.folder / f"{name}.swiftinterface"
             text, settings = interface(name)
             source.write_text(text, encoding="utf-8")
             self.build(name, *settings, "-experimental-skip-all-function-bodies", "-suppress-warnings", str(source))
         self.build(self.system.c_library, "-parse-as-library", str(STAND_INS / "CLibrary.swift"))
         self.build("Dispatch", "-parse-as-library", str(STAND_INS / "Dispatch.swift"))
-        foundation = "Foundation" if self.system.c_library == "Darwin" else "FoundationEssentials"
-        self.build(foundation, "-parse-as-library", str(STAND_INS / "Foundation.swift"))
+        foundation = ["Foundation.swift", "AppleFoundation.swift"] if is_macos else ["Foundation.swift"]
+        self.build("Foundation" if is_macos else "FoundationEssentials", "-parse-as-library",
+                   *(str(STAND_INS / file) for file in foundation))
         stamp.touch()
 
     def lay_out(self, wheel: Path) -> None:
@@ -119,6 +120,7 @@ class SDK:
         owned = "".join(f'header "{header}" ' for header in ("CLibrary.h", "sys/socket.h", "sys/ioctl.h", "pthread.h"))
         (include / "module.modulemap").write_text(f"module {name} [system] {{ {owned}export * }}\n", encoding="utf-8")
         self.libraries.mkdir()
+        (self.folder / "modules").mkdir()
         (self.folder / "resources").mkdir()
         for shared in ("shims", "clang"):
             (self.folder / "resources" / shared).symlink_to(toolchain().resources / shared)

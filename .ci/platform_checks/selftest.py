@@ -22,14 +22,12 @@ MISTAKES = [
     # Darwin's modes have 16 bits.
     Mistake("macos", "ConclaveSystem", "FileDisk.swift", "func planted(_ status: stat) -> UInt32 { status.st_mode }",
             "cannot convert return expression"),
-    Mistake("macos", "Recipes", "DistributedLock.swift", "@available(macOS 99, *) func future() {}\nfunc planted() { future() }",
-            "only available in macOS 99"),
+    # This function of the standard library is newer than the oldest supported macOS.
+    Mistake("macos", "ConclaveTransport", "EventLoop.swift", "func planted() { _ = Task.immediate {} }",
+            "only available in macOS 26"),
     # With musl a thread is a pointer; Darwin's is one too.
     Mistake("musl", "ConclaveSystem", "ThreadHandle.swift", "#if os(Linux)\nfunc planted() -> pthread_t { 0 }\n#endif",
             "cannot convert return expression"),
-    # Only x86-64 has these registers.
-    Mistake("arm64", "ConclaveSystem", "Signals.swift",
-            "#if os(Linux)\nfunc planted(_ context: sigcontext) { _ = context.rip }\n#endif", "has no member 'rip'"),
 ]
 
 
@@ -41,7 +39,7 @@ def plant(sdk: SDK, package: Package, mistake: Mistake) -> list[str]:
         copy = Path(folder, mistake.file)
         copy.write_text(f"{original.read_text(encoding='utf-8')}\n{mistake.code}\n", encoding="utf-8")
         if sdk.system.name == mistake.system:
-            found = checking.check_module(sdk, package, replace(module, sources=(copy, *others)))
+            found = run(checking.body_check(sdk, package, replace(module, sources=(copy, *others))))
             is_found = any(line.startswith(str(copy)) and mistake.complaint in line for line in found.splitlines())
             return [] if is_found else [f"selftest: {sdk.system.name} misses the mistake in {mistake.file}\n{found}"]
         found = run([*checking.frontend(sdk, package, module), "-typecheck", "-primary-file", str(copy), *map(str, others)])

@@ -1,5 +1,5 @@
-// The headers that the modules Darwin, Musl and Glibc show to Swift, as far as this package needs them.
-// Add a header only if the real modules have it: <sys/random.h>, for one, is in none of them.
+// The headers that the modules Darwin and Musl show to Swift, as far as this package needs them.
+// Add a header only if the real modules have it: <sys/random.h>, for one, is in neither of them.
 
 #include <arpa/inet.h>
 #include <dirent.h>

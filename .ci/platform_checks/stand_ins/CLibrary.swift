@@ -1,4 +1,4 @@
-// What the modules Darwin, Musl and Glibc declare in Swift beside their C headers, as far as this package uses it.
+// What the modules Darwin and Musl declare in Swift beside their C headers, as far as this package uses it.
 // Only the types count: nothing here is run. Add a declaration only if the real modules have it.
 
 #if os(macOS)

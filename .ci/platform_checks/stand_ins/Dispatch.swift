@@ -9,3 +9,27 @@ public final class DispatchSemaphore: Sendable {
     @available(*, noasync)
     public func wait() {}
 }
+
+public struct DispatchTime: Sendable {
+    public static func now() -> DispatchTime { fatalError() }
+}
+
+public func + (_: DispatchTime, _: Double) -> DispatchTime { fatalError() }
+
+public class DispatchQueue: @unchecked Sendable {
+    public init(label: String) {}
+    public class func global() -> DispatchQueue { fatalError() }
+    public func async(execute: @escaping @Sendable () -> Void) {}
+}
+
+public protocol DispatchSourceTimer: AnyObject, Sendable {
+    func schedule(deadline: DispatchTime)
+    func setEventHandler(handler: (() -> Void)?)
+    func activate()
+    func resume()
+    func cancel()
+}
+
+public class DispatchSource {
+    public class func makeTimerSource(queue: DispatchQueue?) -> any DispatchSourceTimer { fatalError() }
+}

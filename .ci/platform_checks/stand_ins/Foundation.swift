@@ -2,10 +2,6 @@
 // the little that the libraries use. The build for Linux checks the same code against the real one.
 // Only the types count: nothing here is run. Add only what Apple's Foundation and FoundationEssentials both have.
 
-#if os(macOS)
-@_exported import Darwin
-#endif
-
 public struct Data: RandomAccessCollection, MutableCollection, RangeReplaceableCollection, Hashable, Codable, Sendable {
     public init() {}
     public init(_: some Sequence<UInt8>) {}
@@ -42,6 +38,7 @@ open class JSONEncoder: @unchecked Sendable {
     public struct OutputFormatting: OptionSet, Sendable {
         public let rawValue: UInt
         public init(rawValue: UInt) { fatalError() }
+        public static var prettyPrinted: Self { fatalError() }
         public static var sortedKeys: Self { fatalError() }
         public static var withoutEscapingSlashes: Self { fatalError() }
     }

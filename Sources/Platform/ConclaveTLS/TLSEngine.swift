@@ -1,4 +1,5 @@
 import CConclaveSecurity
+import ConclaveCore
 import ConclaveIdentity
 import ConclaveSystem
 

@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveIdentity
 
 /// A problem in keys, revocation lists or settings that does not prevent loading them, but makes legitimate connections

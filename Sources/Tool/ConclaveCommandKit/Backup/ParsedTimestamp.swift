@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// A date with a time of day, as programs print them: ISO 8601 and RFC 3339, RFC 2822, `date`, Java, Go, log4j, git, syslog.
+/// A date and time in a format that programs print: ISO 8601, RFC 3339, RFC 2822, `date`, Java, Go, log4j, git or
+/// syslog.
 ///
 /// Formats such as `03/01/2026` are rejected, because the order of day and month differs between countries.
 struct ParsedTimestamp {

@@ -5,7 +5,7 @@ import ConclaveStorage
 
 /// Parses and formats the restore points of a backup.
 package enum RestorePointText {
-    /// Reads `latest`, `0x100000a3f`, `10m ago`, `@1798222822`, or a ``ParsedTimestamp`` such as `2026-03-01 14:05:09.250`.
+    /// Parses `latest`, `0x100000a3f`, `10m ago`, `@1798222822`, or a timestamp such as `2026-03-01 14:05:09.250`.
     ///
     /// A time is local, as `conclave log` prints it, unless it has an offset or says UTC.
     /// - Parameters:

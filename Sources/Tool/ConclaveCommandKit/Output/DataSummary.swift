@@ -5,7 +5,8 @@ import ConclaveWire
 
 /// The facts about a data directory by which an operator chooses between servers.
 enum DataSummary {
-    /// Reads the newest intact snapshot and the logs that follow it, as a start would. Damage is reported in a row instead of being thrown.
+    /// Reads the newest intact snapshot and the logs that follow it, as a starting server would. Corruption is reported
+    /// in a row instead of being thrown.
     static func rows(_ files: inout LiveDataReader<FileDisk>, _ history: HistoryRecord?) -> [[String]] {
         var rows = [["cluster id", history?.claim.settledID?.description ?? "none"]]
         if let parent = history?.ancestors.last { rows.append(["replaces", "\(parent)"]) }

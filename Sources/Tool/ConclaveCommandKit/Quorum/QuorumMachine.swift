@@ -21,7 +21,7 @@ package enum QuorumAction: Equatable, Sendable {
 /// The state machine that supervises the server processes of `conclave quorum`. It takes events and produces actions.
 ///
 /// ```
-///   starting ─ all serve ─▶ running ─ interrupted, or nobody left ─▶ stopping ─ all ended ─▶ finish
+///   starting ─ all serve ─▶ running ─ interrupted, or none remain ─▶ stopping ─ all ended ─▶ finish
 ///       └── one ended: failure ─────────────────────────────────────────▲
 /// ```
 ///

@@ -1,8 +1,8 @@
 /// The state of a line that is being edited. It takes keys and returns the effect that each has on the screen.
 ///
-/// Emacs keys: ctrl-a/e (home, end), ctrl-b/f (left, right), ctrl-p/n (history), ctrl-d (delete; end of input on an empty
-/// line), ctrl-h, ctrl-k/u/w (cut to the end, to the start, the word before), ctrl-y (insert what was cut), ctrl-t (swap),
-/// ctrl-l (clear the screen), ctrl-c (drop the line).
+/// Emacs keys: ctrl-a/e (home, end), ctrl-b/f (left, right), ctrl-p/n (history), ctrl-d (delete; end of input on an
+/// empty line), ctrl-h (backspace), ctrl-k/u/w (cut to the end, to the start, the previous word), ctrl-y (paste),
+/// ctrl-t (transpose), ctrl-l (clear the screen), ctrl-c (discard the line).
 package struct LineEditor: Equatable, Sendable {
     package enum Effect: Equatable, Sendable {
         case none

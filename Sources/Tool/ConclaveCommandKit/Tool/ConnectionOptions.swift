@@ -94,7 +94,7 @@ package enum ConnectionOptions {
     /// Runs `body`, and runs it again with a new session after each outage.
     ///
     /// - Parameters:
-    ///   - retriesAtStart: Whether to retry the first connection too. If not, a mistyped server address fails the command.
+    ///   - retriesAtStart: Whether to retry the first connection too. If not, a mistyped address fails the command.
     ///   - body: Returns `nil` to be run again. An error ends the command, unless it reports a lost session or hold.
     static func withSessions<R: Sendable>(
         _ arguments: Arguments, _ context: ToolContext, retriesAtStart: Bool = false,

@@ -8,7 +8,12 @@ public final class DispatchSemaphore: Sendable {
 
     @available(*, noasync)
     public func wait() {}
+
+    @available(*, noasync)
+    public func wait(timeout: DispatchTime) -> DispatchTimeoutResult { fatalError() }
 }
+
+public enum DispatchTimeoutResult: Sendable { case success, timedOut }
 
 public struct DispatchTime: Sendable {
     public static func now() -> DispatchTime { fatalError() }

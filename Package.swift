@@ -132,12 +132,15 @@ let package = Package(
             path: "Sources/Client/RecipesTesting",
             swiftSettings: strict),
         .target(
+            name: "ConclaveMirror", dependencies: ["ConclaveCore", "ConclaveClient", "Recipes"],
+            path: "Sources/Tool/ConclaveMirror", swiftSettings: strict),
+        .target(
             name: "ConclaveCommandKit",
             dependencies: [
                 "ConclaveLibC", "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin",
                 "RecipeLayouts",
                 "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
-                "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport",
+                "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport", "ConclaveMirror",
             ], path: "Sources/Tool/ConclaveCommandKit",
             swiftSettings: strict),
         .executableTarget(
@@ -297,7 +300,7 @@ let package = Package(
             dependencies: [
                 "conclave", "ToolFixtures", "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore",
                 "ConclaveSystem", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "Recipes", "TestLanes",
-                "TestFixtures",
+                "TestFixtures", "ConclaveMirror",
             ], path: "Tests/Tool/ConclaveCommandTests",
             swiftSettings: strict),
         .target(
@@ -313,7 +316,7 @@ let package = Package(
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveClient",
                 "Recipes", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator",
-                "ClusterSimulation",
+                "ClusterSimulation", "ConclaveMirror",
             ],
             path: "Tests/Simulation/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
         .executableTarget(

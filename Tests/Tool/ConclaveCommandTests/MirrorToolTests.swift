@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveCore
+import ConclaveMirror
 import ConclaveServer
 import Recipes
 import TestFixtures

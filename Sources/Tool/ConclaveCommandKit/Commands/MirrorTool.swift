@@ -2,9 +2,9 @@ import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 import ConclaveIdentity
+import ConclaveMirror
 import ConclaveSession
 import ConclaveSystem
-import Recipes
 import Synchronization
 
 /// `conclave mirror`

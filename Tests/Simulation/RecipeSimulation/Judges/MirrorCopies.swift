@@ -1,5 +1,5 @@
 import ConclaveCore
-import Recipes
+import ConclaveMirror
 
 /// After every transaction, each node of a mirror's copy is as the source had it at `through` or later, and no older than it was
 /// before. While the status says `exact`, that is one moment for all nodes. Source: `Mirrors.md`, "Order".

@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveMirror
 import ConclaveSimulator
-import Recipes
 
 /// Every client runs a mirror of the same two subtrees into the same copy, and changes the source meanwhile.
 struct MirrorWorkload: Sendable {

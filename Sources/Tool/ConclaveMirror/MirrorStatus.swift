@@ -1,4 +1,5 @@
 import ConclaveCore
+import Recipes
 
 /// What a mirror tells the readers of its copy: JSON in the mirror's own node. Only a node with it is ever written below.
 package struct MirrorStatus: Codable, Equatable, ConfigurationValue {

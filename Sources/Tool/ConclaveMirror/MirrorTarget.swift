@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import Recipes
 
 /// A copy, as the one session that may write it knows it. After an error it has to be opened again.
 ///

@@ -6,7 +6,7 @@ import ConclaveCore
 /// If a latch may be watching, one transaction deletes the node and creates it again under the same name, which makes
 /// every library look again. Guarded writes and sequencers check only the name, so they stay valid. The term keeps its
 /// token, although the new node has another `czxid`. The same transaction therefore stores `<node name> <token>` in
-/// ``HandOver/dateName``. As after a hand-over, that write also raises later terms above the new `czxid`.
+/// ``HandOver/recordName``. As after a hand-over, that write also raises later terms above the new `czxid`.
 struct Announcement {
     let hold: Hold
     let identity: [UInt8]
@@ -32,7 +32,7 @@ struct Announcement {
     }
 
     private func recreate(_ node: CandidateNode) async throws(ZooKeeperError) {
-        let (recordPath, record) = (node.sibling(HandOver.dateName), Array("\(node.name.text) \(hold.token)".utf8))
+        let (recordPath, record) = (node.sibling(HandOver.recordName), Array("\(node.name.text) \(hold.token)".utf8))
         // The separate write gives the node a version above 0, which tells readers to look for the record.
         let replacement: [WriteOperation] = [
             .delete(node.path), .create(node.path, [], mode: .ephemeral, acl: acl), .setData(node.path, identity),
@@ -56,7 +56,7 @@ struct Announcement {
         -> FencingToken
     {
         guard stat.version > 0, let node = CandidateNode(at: path),
-            case let record?? = try await client.dataOfMany([node.sibling(HandOver.dateName)]).first
+            case let record?? = try await client.dataOfMany([node.sibling(HandOver.recordName)]).first
         else { return FencingToken(stat.czxid) }
         let words = String(decoding: record.bytes, as: UTF8.self).split(separator: " ").map(String.init)
         guard words.count == 2, words[0] == node.name.text else { return FencingToken(stat.czxid) }

@@ -14,7 +14,7 @@ import ConclaveCore
 /// their own nodes, at the same place, when their turn comes: so terms still grow.
 package enum HandOver {
     /// The child that records the last hand-over. Its name does not end in a number, so it does not contend.
-    package static let dateName = "handed-over"
+    package static let recordName = "handed-over"
 
     /// The name of an offer from the leader to the candidate.
     package static func offerName(from leader: String, to candidate: String) -> String? {

@@ -8,7 +8,7 @@ extension MasterElection {
     /// in token or identity. Survives lost connections; ends by throwing when the session is over, unless there is another one.
     ///
     /// - Cost: three requests for each change; only the leader's node is watched, or the parent while there is none.
-    public var leaders: Leaders { Leaders(contenders: contenders, comers: comers) }
+    public var leaders: Leaders { Leaders(contenders: contenders, firstCome: firstCome) }
 
     /// The sequence behind ``MasterElection/leaders``.
     public struct Leaders: AsyncSequence, Sendable {
@@ -18,24 +18,24 @@ extension MasterElection {
         public typealias Failure = ZooKeeperError
 
         let contenders: Contenders
-        let comers: FirstComers?
+        let firstCome: FirstComeLock?
 
         /// Starts to follow.
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(contenders: contenders, comers: comers) }
+        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(contenders: contenders, firstCome: firstCome) }
 
         /// One subscriber.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let contenders: Contenders
-            private let comers: FirstComers?
+            private let firstCome: FirstComeLock?
             private var following: Following
             private var change: Watch?
             private var last: Contender??
             /// Children that only look like candidates.
             private var foreignNodes = ForeignNodes()
 
-            init(contenders: Contenders, comers: FirstComers?) {
+            init(contenders: Contenders, firstCome: FirstComeLock?) {
                 self.contenders = contenders
-                self.comers = comers
+                self.firstCome = firstCome
                 following = Following(contenders.sessions)
             }
 
@@ -66,7 +66,7 @@ extension MasterElection {
             /// Reads the first candidate and arms the watch that tells when there may be another.
             private mutating func look() async throws(ZooKeeperError) -> Contender? {
                 let client = following.client
-                if let comers { return try await look(at: comers) }
+                if let firstCome { return try await look(at: firstCome) }
                 while true {
                     let names: [String]
                     do {
@@ -102,10 +102,10 @@ extension MasterElection {
             }
 
             /// In the simple form: the one node, or that there is none.
-            private mutating func look(at comers: FirstComers) async throws(ZooKeeperError) -> Contender? {
+            private mutating func look(at firstCome: FirstComeLock) async throws(ZooKeeperError) -> Contender? {
                 while true {
-                    if let leader = try await look(atLeader: comers.lockPath) { return leader }
-                    let (stat, created) = try await following.client.watchExists(comers.lockPath)
+                    if let leader = try await look(atLeader: firstCome.lockPath) { return leader }
+                    let (stat, created) = try await following.client.watchExists(firstCome.lockPath)
                     guard stat == nil else { continue }
                     change = created
                     return nil

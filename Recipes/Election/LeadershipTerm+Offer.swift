@@ -14,7 +14,7 @@ extension LeadershipTerm {
     /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
     func offer(to path: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
         guard let first = CandidateNode(at: path) else { return false }
-        let (hold, acl, date) = (hold, acl, NodePath.text(of: HandOver.dateName, below: hold.parent))
+        let (hold, acl, date) = (hold, acl, NodePath.text(of: HandOver.recordName, below: hold.parent))
         return try await Attempt.run(hold.client, at: hold.parent) { attempt throws(ZooKeeperError) in
             let client = hold.client
             var candidate = first

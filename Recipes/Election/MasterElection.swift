@@ -28,7 +28,7 @@ public struct MasterElection: Sendable {
 
     let contenders: Contenders
     /// Those who compete in the simple form.
-    let comers: FirstComers?
+    let firstCome: FirstComeLock?
 
     /// An election at a path, which is created when it is first needed.
     ///
@@ -43,8 +43,8 @@ public struct MasterElection: Sendable {
         acl: [ACL] = .clientDefault
     ) {
         contenders = Contenders(client, at: path, identity: identity, acl: acl)
-        comers =
-            order == .firstCome ? FirstComers(client, at: path, identity: identity, acl: acl) : nil
+        firstCome =
+            order == .firstCome ? FirstComeLock(client, at: path, identity: identity, acl: acl) : nil
     }
 
     // MARK: - Scoped
@@ -126,7 +126,7 @@ public struct MasterElection: Sendable {
     private func hold(
         patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
-        if let comers { return try await comers.acquire(patience: patience, deadline: deadline, as: "election") }
+        if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "election") }
         return try await contenders.acquire(
             .latch, patience: patience, deadline: deadline, report: report, as: "election")
     }
@@ -137,14 +137,14 @@ public struct MasterElection: Sendable {
     public func candidates(
         limit: Int = Contenders.defaultListLimit
     ) async throws(ZooKeeperError) -> [Contender] {
-        guard comers != nil else { return try await contenders.list(limit: limit) }
+        guard firstCome != nil else { return try await contenders.list(limit: limit) }
         guard limit > 0, let leader = try await leader() else { return [] }
         return [leader]
     }
 
     /// The leader; `nil` if there is no candidate. Cost: two requests; first come, one.
     public func leader() async throws(ZooKeeperError) -> Contender? {
-        if let comers { return try await comers.holder() }
+        if let firstCome { return try await firstCome.holder() }
         return try await contenders.list(limit: 1).first
     }
 }

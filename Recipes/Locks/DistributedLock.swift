@@ -41,7 +41,7 @@ public struct DistributedLock: Sendable {
 
     private enum Form: Sendable {
         case fair(Contenders)
-        case firstCome(FirstComers)
+        case firstCome(FirstComeLock)
     }
 
     private let form: Form
@@ -68,7 +68,7 @@ public struct DistributedLock: Sendable {
         form =
             switch order {
             case .fair: .fair(Contenders(client, at: path, identity: identity, acl: acl))
-            case .firstCome: .firstCome(FirstComers(client, at: path, identity: identity, acl: acl))
+            case .firstCome: .firstCome(FirstComeLock(client, at: path, identity: identity, acl: acl))
             }
     }
 
@@ -153,8 +153,8 @@ public struct DistributedLock: Sendable {
     ) async throws(ZooKeeperError) -> [Contender] {
         switch form {
         case .fair(let contenders): return try await contenders.list(limit: limit)
-        case .firstCome(let comers):
-            guard limit > 0, let holder = try await comers.holder() else { return [] }
+        case .firstCome(let firstCome):
+            guard limit > 0, let holder = try await firstCome.holder() else { return [] }
             return [holder]
         }
     }
@@ -194,7 +194,7 @@ public struct DistributedLock: Sendable {
         case .fair(let contenders):
             try await contenders.acquire(
                 .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock")
-        case .firstCome(let comers): try await comers.acquire(patience: patience, deadline: deadline, as: "lock")
+        case .firstCome(let firstCome): try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock")
         }
     }
 
@@ -219,14 +219,14 @@ public struct DistributedLock: Sendable {
     var sessions: any SessionSource {
         switch form {
         case .fair(let contenders): contenders.sessions
-        case .firstCome(let comers): comers.sessions
+        case .firstCome(let firstCome): firstCome.sessions
         }
     }
 
     private var path: String {
         switch form {
         case .fair(let contenders): contenders.path
-        case .firstCome(let comers): comers.path
+        case .firstCome(let firstCome): firstCome.path
         }
     }
 }

@@ -127,7 +127,7 @@ public struct MultiLock: Sendable {
         }
         return try await Hold.acquire("locks", from: sessions, at: first.path, acl: acl, by: deadline, patience) {
             attempt throws(ZooKeeperError) -> Hold? in
-            let queue = JointQueueing(attempt, members, identity: Array(identity.utf8), report: report)
+            let queue = MultiLockContender(attempt, members, identity: Array(identity.utf8), report: report)
             guard let first = try await queue.run() else { return nil }
             let hold = Hold(
                 client: attempt.client, nodes: first.nodes, token: FencingToken(first.czxid),

@@ -200,7 +200,8 @@ public struct DistributedSemaphore: Sendable {
         return try await Hold.acquire("semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience)
         {
             attempt throws(ZooKeeperError) -> Hold? in
-            guard let leases = try await Leasing(attempt, plan, permits: permits, report: report).run() else {
+            guard let leases = try await SemaphoreContender(attempt, plan, permits: permits, report: report).run()
+            else {
                 return nil
             }
             let hold = Hold(

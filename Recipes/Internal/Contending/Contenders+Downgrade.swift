@@ -73,13 +73,13 @@ extension Contenders {
                 guard let place = QueuePlace(of: own, isShared: false, among: names, ownHolds: others) else {
                     throw removed
                 }
-                guard let obstacle = place.obstacle else {
+                guard let predecessor = place.predecessor else {
                     if try await attempt.isWindowOpen() { return true }
                     continue
                 }
                 if attempt.isTry { return false }
                 if place.isBehindOwnHold { throw ZooKeeperError(.selfDeadlock, path: path) }
-                guard try await attempt.watchExists(node(obstacle.text)) != nil else { continue }
+                guard try await attempt.watchExists(node(predecessor.text)) != nil else { continue }
                 guard try await attempt.watchExists(ownPath) != nil else { throw removed }
                 _ = try await attempt.wait()
             } catch {

@@ -111,14 +111,14 @@ extension Contenders {
         let isShared = isShared ?? kind.isShared
         return try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
             attempt throws(ZooKeeperError) -> Hold? in
-            let queue = Queueing(
+            let queue = QueueContender(
                 attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
             guard let own = try await queue.run() else { return nil }
             let path = node(own.name.text)
             let hold = Hold(
                 client: attempt.client, parent: self.path, path: path, token: FencingToken(own.czxid),
                 isShared: isShared, removal: .byName, marker: queue.marker, recipeTrace: attempt.recipeTrace,
-                exit: queue.granted(own))
+                notifier: queue.granted(own))
             hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
             return hold
         }

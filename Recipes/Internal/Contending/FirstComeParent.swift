@@ -69,8 +69,8 @@ struct FirstComeParent {
         var changes = stat.cversion &- (2 &* stat.version &- 1)
         if changes != sights[path]?.otherChanges ?? 0 {
             let names = try await client.children(of: path).names
-            if names.contains(where: { ForeignNodes.isUsual($0) && ContenderName($0) != nil }) {
-                throw FirstComers.mixedOrders(at: path)
+            if names.contains(where: { ForeignNodes.hasStandardName($0) && ContenderName($0) != nil }) {
+                throw FirstComeLock.mixedOrders(at: path)
             }
             let lasting = LastingNode(client, at: path, acl: attempt.acl)
             if !names.contains(LastingNode.pinName), !lasting.isRoot {

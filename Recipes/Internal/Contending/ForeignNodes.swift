@@ -20,7 +20,7 @@ package struct ForeignNodes: Hashable, Sendable {
     /// Those of the names that have to be looked at.
     package func suspects(among names: [String], before own: ContenderName? = nil) -> [String] {
         names.filter { text in
-            guard !Self.isUsual(text), let name = ContenderName(text), own.map({ name < $0 }) ?? true else {
+            guard !Self.hasStandardName(text), let name = ContenderName(text), own.map({ name < $0 }) ?? true else {
                 return false
             }
             return !known.contains(text) && !believed.contains(text) && !missed.contains(text)
@@ -59,7 +59,7 @@ package struct ForeignNodes: Hashable, Sendable {
     }
 
     /// Curator's protected form, which is ours too, and kazoo's.
-    static func isUsual(_ name: String) -> Bool {
+    static func hasStandardName(_ name: String) -> Bool {
         var name = name
         return name.withUTF8 { bytes in
             func has(_ word: StaticString, at place: Int) -> Bool {

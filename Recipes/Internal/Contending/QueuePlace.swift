@@ -3,7 +3,7 @@ import ConclaveCore
 /// Where a contender stands among the children of its parent: what a listing tells.
 package struct QueuePlace: Hashable, Sendable {
     /// The last one before it that excludes it; `nil` if it may hold.
-    package let obstacle: ContenderName?
+    package let predecessor: ContenderName?
     /// How many are before it that exclude it.
     package let ahead: Int
     /// Whether something that the asking task tree holds is before it, so that waiting would never end.
@@ -33,7 +33,7 @@ package struct QueuePlace: Hashable, Sendable {
             nearest = other
         }
         guard isPresent else { return nil }
-        obstacle = nearest
+        predecessor = nearest
         self.ahead = ahead
         self.isBehindOwnHold = isBehindOwnHold
     }

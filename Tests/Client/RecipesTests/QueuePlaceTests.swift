@@ -35,17 +35,17 @@ struct QueuePlaceTests {
     func exclusive() throws {
         let before = [Names.other(1), Names.other(4, "__READ__"), Names.other(3), Names.other(6), "config"]
         let place = try Self.place("lock-", among: before)
-        #expect(place.obstacle?.text == Names.other(4, "__READ__"))
+        #expect(place.predecessor?.text == Names.other(4, "__READ__"))
         #expect(place.ahead == 3)
-        #expect(try Self.place("lock-", among: [Names.other(6)]).obstacle == nil)
+        #expect(try Self.place("lock-", among: [Names.other(6)]).predecessor == nil)
     }
 
     @Test("A reader waits for the last writer before it, not for readers; unknown prefixes count as writers")
     func shared() throws {
         let readers = [Names.other(3, "__READ__"), Names.other(4, "__READ__")]
-        #expect(try Self.place("__READ__", among: readers, isShared: true).obstacle == nil)
+        #expect(try Self.place("__READ__", among: readers, isShared: true).predecessor == nil)
         let place = try Self.place("__READ__", among: readers + ["strange-0000000002", Names.other(1)], isShared: true)
-        #expect(place.obstacle?.text == "strange-0000000002")
+        #expect(place.predecessor?.text == "strange-0000000002")
         #expect(place.ahead == 2)
     }
 

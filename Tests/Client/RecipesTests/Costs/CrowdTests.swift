@@ -206,7 +206,7 @@ struct CrowdTests {
                 // The answer is held back here. The line still has both, or the next one alone.
                 await ClientStep.$observer.withValue({ step in
                     guard step.hasPrefix("answer") else { return }
-                    wasWaiting.change { $0 = LocalSeat.Bench.at(live.path, of: client).count == 2 }
+                    wasWaiting.change { $0 = LocalWaiter.SharedLine.at(live.path, of: client).count == 2 }
                 }) { await first.release() }
                 #expect(wasWaiting.value == isHandedOut)
                 await (try await next.value).release()
@@ -231,7 +231,7 @@ struct CrowdTests {
             #expect(log.count("send") == 0)
             await grant.release()
             #expect(try await live.names(with: client) == [])
-            #expect(LocalSeat.Bench.at(live.path, of: client).count == 0)
+            #expect(LocalWaiter.SharedLine.at(live.path, of: client).count == 0)
         }
     }
 }

@@ -10,74 +10,74 @@ struct LocalLineTests {
         struct Contender {
             let name: ContenderName
             /// `nil` for that of another session.
-            let seat: LocalLine.Seat?
+            let waiter: LocalLine.WaiterID?
             var isGivenUp = false
         }
 
         var line = LocalLine()
         var store: [Contender] = []
         /// Own contenders that have not left, whatever has become of their nodes.
-        var seats: [(seat: LocalLine.Seat, name: ContenderName, holds: Bool)] = []
-        var (sequence, lastSeat, connection): (Int32, LocalLine.Seat, UInt32) = (0, 0, 0)
+        var waiters: [(waiter: LocalLine.WaiterID, name: ContenderName, holds: Bool)] = []
+        var (sequence, lastID, connection): (Int32, LocalLine.WaiterID, UInt32) = (0, 0, 0)
         var shortcuts = 0
 
-        func exists(_ seat: LocalLine.Seat) -> Bool { store.contains { $0.seat == seat } }
+        func exists(_ waiter: LocalLine.WaiterID) -> Bool { store.contains { $0.waiter == waiter } }
 
         mutating func create(isOwn: Bool, isShared: Bool) {
-            lastSeat += 1
-            let id = AttemptID(high: 1, low: lastSeat)
+            lastID += 1
+            let id = AttemptID(high: 1, low: lastID)
             guard let name = ContenderName(SampleNames.name(sequence, isShared ? "__READ__" : "lock-", id: id)) else {
                 return
             }
             sequence += 1
-            store.append(Contender(name: name, seat: isOwn ? lastSeat : nil))
+            store.append(Contender(name: name, waiter: isOwn ? lastID : nil))
             guard isOwn else { return }
-            line.entered(lastSeat, as: .init(isShared: isShared, looksShared: isShared))
-            line.named(lastSeat, name, on: connection)
-            seats.append((lastSeat, name, false))
+            line.entered(lastID, as: .init(isShared: isShared, hasSharedName: isShared))
+            line.named(lastID, name, on: connection)
+            waiters.append((lastID, name, false))
         }
 
         mutating func step(_ random: inout some RandomNumberGenerator) {
             let choice = Int.random(in: 0..<100, using: &random)
-            let own = seats.indices.randomElement(using: &random)
+            let own = waiters.indices.randomElement(using: &random)
             switch choice {
             case ..<25: create(isOwn: choice < 19, isShared: Int.random(in: 0..<3, using: &random) == 0)
             case ..<35:
                 // It travels behind the deletes.
                 store.removeAll(where: \.isGivenUp)
                 line.listed(store.map(\.name), areAll: true, on: connection)
-            case ..<50: if let place = store.firstIndex(where: { $0.seat == nil }) { store.remove(at: place) }
+            case ..<50: if let place = store.firstIndex(where: { $0.waiter == nil }) { store.remove(at: place) }
             case ..<85:
-                guard let place = choice < 80 ? seats.firstIndex(where: \.holds) : own else { return }
-                let gone = seats.remove(at: place)
-                let wasThere = exists(gone.seat)
-                if let node = store.firstIndex(where: { $0.seat == gone.seat }) {
+                guard let place = choice < 80 ? waiters.firstIndex(where: \.holds) : own else { return }
+                let gone = waiters.remove(at: place)
+                let wasThere = exists(gone.waiter)
+                if let node = store.firstIndex(where: { $0.waiter == gone.waiter }) {
                     if gone.holds { store[node].isGivenUp = true } else { store.remove(at: node) }
                 }
-                _ = line.left(gone.seat, gone.holds ? .sent : wasThere ? .deleted : .unknown, isWatched: wasThere)
+                _ = line.left(gone.waiter, gone.holds ? .sent : wasThere ? .deleted : .unknown, isWatched: wasThere)
             case ..<88:
                 // The deletes may have been lost with the connection: they are in everybody's way again.
-                store = store.map { $0.isGivenUp ? Contender(name: $0.name, seat: nil) : $0 }
+                store = store.map { $0.isGivenUp ? Contender(name: $0.name, waiter: nil) : $0 }
                 connection += 1
                 line.connected(by: connection)
             case ..<90: (store, sequence) = ([], 0)
-            case ..<93: if let own { store.removeAll { $0.seat == seats[own].seat } }
+            case ..<93: if let own { store.removeAll { $0.waiter == waiters[own].waiter } }
             default: store.removeAll(where: \.isGivenUp)
             }
         }
 
         /// Grants what the line allows, and returns who is in the way of one of those.
         mutating func grant() -> String? {
-            for place in seats.indices where !seats[place].holds && exists(seats[place].seat) {
-                let (seat, name, _) = seats[place]
-                guard line.turn(of: seat, isWatched: exists) == .free else { continue }
-                let before = store.prefix { $0.seat != seat }
+            for place in waiters.indices where !waiters[place].holds && exists(waiters[place].waiter) {
+                let (waiter, name, _) = waiters[place]
+                guard line.turn(of: waiter, isWatched: exists) == .free else { continue }
+                let before = store.prefix { $0.waiter != waiter }
                 if let other = before.first(where: { !$0.isGivenUp && !(name.isShared && $0.name.isShared) }) {
                     return "\(name.text) holds behind \(other.name.text)"
                 }
                 if before.contains(where: \.isGivenUp) { shortcuts += 1 }
-                seats[place].holds = true
-                _ = line.granted(seat, asFirstOn: name.isShared ? nil : connection)
+                waiters[place].holds = true
+                _ = line.granted(waiter, asFirstOn: name.isShared ? nil : connection)
             }
             return nil
         }

@@ -19,7 +19,7 @@ struct NoLitter: RecipeJudge {
                     continue
                 }
                 // The note of terms out of turn is needed until a younger term begins.
-                if place.family == .election, RecipeHistory.name(of: life.path) == HandOver.dateName { continue }
+                if place.family == .election, RecipeHistory.name(of: life.path) == HandOver.recordName { continue }
                 if let marker = HoldMarker(RecipeHistory.name(of: life.path)) {
                     guard isLitter(marker, lives, run) else { continue }
                 }

@@ -256,7 +256,7 @@ struct Meddler: Sendable {
         let path = NodePath.text(of: name, below: parent)
         switch bug {
         case .readsPastWriters: return made.contains(path) || !name.contains("__WRIT__")
-        case .keepsOldTerm: return name != HandOver.dateName
+        case .keepsOldTerm: return name != HandOver.recordName
         case .forgetsDelay: return HoldMarker(name) == nil
         case .takesEventForGrant: return !hasHeard || made.contains(path)
         case .repeatsUnasked: return !doubtful.contains { $0.hasPrefix(parent) && path.hasPrefix($0) }

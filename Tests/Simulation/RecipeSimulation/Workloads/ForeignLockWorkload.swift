@@ -46,8 +46,8 @@ struct ForeignLockWorkload: Sendable {
                 let queue = QueuePlace(
                     of: name, isShared: name.isShared, among: try await client.children(of: place.path).names)
             {
-                guard let obstacle = queue.obstacle else { return client.isHolding ? own : nil }
-                let (stat, change) = try await client.watchExists(place.path + "/" + obstacle.text)
+                guard let predecessor = queue.predecessor else { return client.isHolding ? own : nil }
+                let (stat, change) = try await client.watchExists(place.path + "/" + predecessor.text)
                 if stat != nil { _ = try await change.fired() }
             }
             return nil

@@ -4,8 +4,8 @@ import ConclaveCore
 /// The requests by which one contender enters a queue of sequential nodes and learns that its turn has come.
 ///
 /// What does not depend on an answer travels together: parent, create and listing; and all watches. A listing is left out where
-/// the ``LocalLine`` or the receipt of a ``QueueExit`` tells the same.
-final class QueueLookout {
+/// the ``LocalLine`` or the receipt of a ``ReleaseNotifier`` tells the same.
+final class PredecessorWatcher {
     /// What waiting has brought.
     enum News {
         /// Nobody is in the way, and no lost hold has left a delay.
@@ -33,7 +33,7 @@ final class QueueLookout {
     private let parent: String
     private let trust: Trust
     private var parents: ParentGuess
-    private var seat: LocalSeat?
+    private var waiter: LocalWaiter?
     /// A listing that has been asked for, and the connection before that.
     private var asked: (names: Pending<Children>, connection: UInt32)?
     /// The connection on which the last listing or news came.
@@ -61,11 +61,14 @@ final class QueueLookout {
     func enter(
         _ prefix: String, _ identity: [UInt8], beside: (inout Pipeline) -> Void = { _ in }
     ) async throws(ZooKeeperError) -> CreatedNode {
-        let bench = if case .line = trust { LocalSeat.Bench.at(parent, of: client) } else { LocalSeat.Bench?.none }
+        let shared =
+            if case .line = trust { LocalWaiter.SharedLine.at(parent, of: client) } else {
+                LocalWaiter.SharedLine?.none
+            }
         while true {
-            (seat, asked, own, glimpsed) = (nil, nil, nil, nil)
+            (waiter, asked, own, glimpsed) = (nil, nil, nil, nil)
             var pipeline = Pipeline(client)
-            let (connection, lists) = (client.connectionNumber, listsAtOnce(behind: bench?.count ?? 0))
+            let (connection, lists) = (client.connectionNumber, listsAtOnce(behind: shared?.count ?? 0))
             // Behind a crowd the parent is there.
             if lists || parents.hasMissed { parents.provide(in: &pipeline) }
             let made = pipeline.create(prefix, identity, mode: .ephemeralSequential, acl: attempt.acl)
@@ -74,18 +77,18 @@ final class QueueLookout {
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in
-                guard case .line(let role) = trust, let bench else { return submit() }
-                seat = LocalSeat(on: bench, of: client, as: role, wake: attempt.bell, submit: submit)
+                guard case .line(let role) = trust, let shared else { return submit() }
+                waiter = LocalWaiter(on: shared, of: client, as: role, wake: attempt.bell, submit: submit)
             }
             do throws(ZooKeeperError) {
                 let node = try await made.value()
                 parents.found()
                 guard let name = ContenderName(NodeName(ofNodeAt: node.path).text) else { return node }
-                seat?.named(name, on: connection)
+                waiter?.named(name, on: connection)
                 await takeGlimpse(from: name)
                 return node
             } catch {
-                (seat, asked) = (nil, nil)
+                (waiter, asked) = (nil, nil)
                 guard error.code == .noNode else { throw error }
                 try await parents.missed(attempt)
             }
@@ -126,13 +129,13 @@ final class QueueLookout {
         guard let listing = asked, let end = try? await listing.names.value(), end.names.count < end.stat.numChildren
         else { return }
         asked = nil
-        seat?.listed(end.names, areAll: false, on: listing.connection)
+        waiter?.listed(end.names, areAll: false, on: listing.connection)
         glimpse(end.names, from: name)
     }
 
     private func glimpse(_ names: [String], from name: ContenderName) {
-        let obstacle = QueuePlace(of: name, isShared: false, among: names)?.obstacle
-        if let obstacle, ForeignNodes.isUsual(obstacle.text) { glimpsed = obstacle }
+        let predecessor = QueuePlace(of: name, isShared: false, among: names)?.predecessor
+        if let predecessor, ForeignNodes.hasStandardName(predecessor.text) { glimpsed = predecessor }
     }
 
     // MARK: - Listing
@@ -159,9 +162,9 @@ final class QueueLookout {
         let names = try await asked.names.value().names
         glimpsed = nil
         connection = asked.connection
-        if own == nil, seat == nil { parents.seen() }
+        if own == nil, waiter == nil { parents.seen() }
         if names.count > 1 { hasMetOthers = true }
-        seat?.listed(names, areAll: true, on: connection)
+        waiter?.listed(names, areAll: true, on: connection)
         return names
     }
 
@@ -177,15 +180,15 @@ final class QueueLookout {
         tell: () async -> Void = {}
     ) async throws(ZooKeeperError) -> News {
         let path = NodePath.text(of: name.text, below: parent)
-        var obstacle = listed ?? glimpsed
+        var predecessor = listed ?? glimpsed
         glimpsed = nil
         hasMetOthers = true
-        while let seat {
+        while let waiter {
             connection = client.connectionNumber
-            let turn = seat.turn
-            if case .behind(let other) = turn { obstacle = obstacle ?? other }
-            guard turn == .free || turn == .afterOwn else { break }
-            obstacle = nil
+            let turn = waiter.turn
+            if case .behind(let other) = turn { predecessor = predecessor ?? other }
+            guard turn == .free || turn == .behindLocalWaiter else { break }
+            predecessor = nil
             if !isWatching(path) {
                 guard try await arm(path, in: Pipeline(client), .soon) else { return .unclear }
             } else if turn == .free {
@@ -195,20 +198,20 @@ final class QueueLookout {
                 guard isWatching(path) else { return .unclear }
             }
         }
-        if let obstacle { return try await wait(path, behind: obstacle, every: interval, tell: tell) }
+        if let predecessor { return try await wait(path, behind: predecessor, every: interval, tell: tell) }
         // With a watch, for the next of the line can rely on its number only then.
         _ = try await arm(path, in: Pipeline(client), .now, thenLists: true)
         return .unclear
     }
 
     private func wait(
-        _ path: String, behind obstacle: ContenderName, every interval: Duration?, tell: () async -> Void
+        _ path: String, behind predecessor: ContenderName, every interval: Duration?, tell: () async -> Void
     ) async throws(ZooKeeperError) -> News {
-        let other = NodePath.text(of: obstacle.text, below: parent)
+        let other = NodePath.text(of: predecessor.text, below: parent)
         var pipeline = Pipeline(client)
         connection = client.connectionNumber
         // In this order, so that no release falls between the two.
-        let receipt = expectsReceipt(from: obstacle) ? pipeline.watchExists(QueueExit.receipt(of: other)) : nil
+        let receipt = expectsReceipt(from: predecessor) ? pipeline.watchExists(ReleaseNotifier.receipt(of: other)) : nil
         let look = pipeline.watchExists(other)
         guard try await arm(path, in: pipeline, .now) else { return .unclear }
         let (awaited, (stat, change)) = (try await receipt?.value(), try await look.value())
@@ -249,7 +252,7 @@ final class QueueLookout {
         guard let look else { return true }
         guard case (let stat?, let watch) = try await look.value() else { return false }
         attempt.arm(watch, .existence)
-        seat?.watched(by: watch)
+        waiter?.watched(by: watch)
         // As made the node has version 0. A leader that handed over between the listing and the watch is heard by neither:
         // listing again tells.
         let listed = own?.path == path ? own?.version : 0
@@ -257,23 +260,24 @@ final class QueueLookout {
         return stat.version == listed
     }
 
-    // MARK: - Leaving
+    // MARK: - Departure
 
     /// The contender holds.
     ///
-    /// - Parameter isFirst: see ``QueueExit/isFirst``.
-    func granted(_ path: String, isFirst: Bool) -> QueueExit {
-        seat?.granted(asFirstOn: isFirst ? connection : nil)
-        return QueueExit(path: path, acl: attempt.acl, seat: seat, isFirst: isFirst, hasMetOthers: hasMetOthers)
+    /// - Parameter isFirst: see ``ReleaseNotifier/isFirst``.
+    func granted(_ path: String, isFirst: Bool) -> ReleaseNotifier {
+        waiter?.granted(asFirstOn: isFirst ? connection : nil)
+        return ReleaseNotifier(
+            path: path, acl: attempt.acl, waiter: waiter, isFirst: isFirst, hasMetOthers: hasMetOthers)
     }
 
     /// Deletes the own node in the background, whatever becomes of the attempt.
     func abandon(_ path: String) {
-        client.cleaner.start { [seat = seat.take()] client throws(ZooKeeperError) in
-            defer { seat?.leave(.unknown) }
+        client.cleaner.start { [waiter = waiter.take()] client throws(ZooKeeperError) in
+            defer { waiter?.leave(.unknown) }
             do throws(ZooKeeperError) {
                 try await client.delete(path)
-                seat?.leave(.deleted)
+                waiter?.leave(.deleted)
             } catch let error where error.code == .noNode {
                 // Gone is what was wanted.
             }

@@ -5,17 +5,17 @@ import Testing
 @testable import Recipes
 
 @Suite("What one look at a semaphore says")
-struct SemaphorePictureTests {
+struct SemaphoreStateTests {
     private typealias Names = SampleNames
-    private typealias Place = SemaphorePicture.Place
+    private typealias Place = SemaphoreState.Place
 
     private static let leases = [Names.other(1, "lease-"), Names.other(2, "lease-")]
 
     private static func picture(
         _ queue: [String], _ leases: [String], limit: SemaphorePlan.Limit = .fixed(2), node: [UInt8]? = nil
-    ) throws -> SemaphorePicture? {
+    ) throws -> SemaphoreState? {
         let plan = SemaphorePlan(path: "/s", limit: limit, identity: [], acl: .open)
-        return try SemaphorePicture(
+        return try SemaphoreState(
             queue: queue, leases: leases, limit: node.map { NodeData(data: $0, stat: .fresh) }, of: plan)
     }
 

@@ -4,7 +4,7 @@ import Synchronization
 
 /// Lets one scope at a time run inside of another on the same reentrant lock: sibling tasks exclude each other, as if each
 /// had the lock for itself. First come, first served.
-final class ScopeTurns: Sendable {
+final class NestedScopeMutex: Sendable {
     private struct State {
         var isTaken = false
         var waiting: [OneShot<Void>] = []

@@ -32,7 +32,7 @@ package final class Hold: Sendable {
     /// A node that says that the hold lasts; it goes with a release and stays behind after a loss.
     let marker: String?
     /// How the next in its queue hears of a release; `nil` if by a listing.
-    private let exit: QueueExit?
+    private let notifier: ReleaseNotifier?
     /// What instruments hear of it.
     let recipeTrace: RecipeTrace?
     private let start: Instant
@@ -61,7 +61,7 @@ package final class Hold: Sendable {
     ///   - scopes: those of the hold whose place it takes.
     init(
         client: ZooKeeperClient, nodes: [HeldNode], token: FencingToken, removal: HoldRemoval.Rule,
-        marker: String? = nil, recipeTrace: RecipeTrace? = nil, exit: QueueExit? = nil,
+        marker: String? = nil, recipeTrace: RecipeTrace? = nil, notifier: ReleaseNotifier? = nil,
         scopes: HoldScopes = HoldScopes()
     ) {
         self.client = client
@@ -71,19 +71,20 @@ package final class Hold: Sendable {
         self.removal = removal
         self.marker = marker
         self.recipeTrace = recipeTrace
-        self.exit = exit
+        self.notifier = notifier
         self.scopes = scopes
         start = client.runtime.now
     }
 
     convenience init(
         client: ZooKeeperClient, parent: String, path: String, token: FencingToken, isShared: Bool,
-        removal: HoldRemoval.Rule, marker: String? = nil, recipeTrace: RecipeTrace? = nil, exit: QueueExit? = nil
+        removal: HoldRemoval.Rule, marker: String? = nil, recipeTrace: RecipeTrace? = nil,
+        notifier: ReleaseNotifier? = nil
     ) {
         let node = HeldNode(parent: parent, path: path, isShared: isShared)
         self.init(
             client: client, nodes: [node], token: token, removal: removal, marker: marker, recipeTrace: recipeTrace,
-            exit: exit)
+            notifier: notifier)
     }
 
     /// The path of the recipe; where several are held together, of the first.
@@ -144,19 +145,19 @@ package final class Hold: Sendable {
         recipeTrace?.record(.granted, since: recipeTrace?.start, token: token, to: client)
         HoldRegistry.shared.insert(self)
         monitors.observeWindow(of: client) { [self] end in
-            lookOut { [self] in
+            startMonitor { [self] in
                 switch end {
                 case .lapsed: lose(.windowLapsed)
                 case .sessionOver: lose(.sessionOver)
                 }
             }
         }
-        for node in nodes.dropFirst() { lookOut { [self] in await watchOwnNode(node.path, nil) } }
-        guard let ownWatch else { return lookOut { [self] in await watchOwnNode(path, nil) } }
-        monitors.observe(ownWatch) { [self] watch in lookOut { [self] in await watchOwnNode(path, watch) } }
+        for node in nodes.dropFirst() { startMonitor { [self] in await watchOwnNode(node.path, nil) } }
+        guard let ownWatch else { return startMonitor { [self] in await watchOwnNode(path, nil) } }
+        monitors.observe(ownWatch) { [self] watch in startMonitor { [self] in await watchOwnNode(path, watch) } }
     }
 
-    private func lookOut(_ work: @escaping @Sendable () async -> Void) {
+    private func startMonitor(_ work: @escaping @Sendable () async -> Void) {
         if isLive { monitors.start(on: client.runtime, work) }
     }
 
@@ -192,7 +193,7 @@ package final class Hold: Sendable {
     private func finish(_ how: Ending, isRemoving: Bool = false) -> Bool {
         guard ending.fire(how) else { return false }
         HoldRegistry.shared.remove(self)
-        defer { if !isRemoving { exit?.seat?.leave(.unknown) } }
+        defer { if !isRemoving { notifier?.waiter?.leave(.unknown) } }
         switch how {
         case .released: recipeTrace?.record(.released, since: start, token: token, to: client)
         case .lost(let loss):
@@ -234,7 +235,7 @@ package final class Hold: Sendable {
             return await client.wait(for: removeInBackground())
         }
         let sent = await sendExit()
-        if await sent?.succeeds() == true { return exit?.seat?.leave(.deleted) ?? () }
+        if await sent?.succeeds() == true { return notifier?.waiter?.leave(.deleted) ?? () }
         do {
             // Only the answer to this request tells of a removal: a cancellation must not drop it.
             try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(after: sent) }
@@ -355,16 +356,16 @@ package final class Hold: Sendable {
     /// The look-out may have kept silent about a removal.
     private func lookAgain() {
         replacement.store(.none, ordering: .releasing)
-        lookOut { [self] in await watchOwnNode(path, nil) }
+        startMonitor { [self] in await watchOwnNode(path, nil) }
     }
 
     /// Sends the first try of a removal, if the hold stands in a queue.
     private func sendExit() async -> Pending<[OperationResult]>? {
-        guard let exit, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
+        guard let notifier, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
         // A receipt would let the next candidate skip the listing, which tells it to raise its term.
         guard !mayBeRecreated.load(ordering: .acquiring) else { return nil }
         // With a dependent the next holder of this session waits for the answer: nothing is to pass the check behind it.
-        return await exit.send(
+        return await notifier.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,
             isQuiet: dependents.load(ordering: .sequentiallyConsistent) == 0, with: client)
     }
@@ -377,14 +378,14 @@ package final class Hold: Sendable {
 
     private func remove(after sent: Pending<[OperationResult]>?) async throws(ZooKeeperError) {
         let isFirst = !hasTriedRemoval.exchange(true, ordering: .acquiringAndReleasing)
-        defer { exit?.seat?.leave(.unknown) }
+        defer { notifier?.waiter?.leave(.unknown) }
         func noteRemoval() {
             // During a replacement the transaction may have been faster.
             guard isFirst, replacement.load(ordering: .acquiring) == .none else { return }
             wasFoundRemoved.store(true, ordering: .releasing)
         }
         do throws(ZooKeeperError) {
-            if try await sent?.value() != nil { return exit?.seat?.leave(.deleted) ?? () }
+            if try await sent?.value() != nil { return notifier?.waiter?.leave(.deleted) ?? () }
         } catch {
             if error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver { throw error }
             if error.code == .noNode, error.path != marker {

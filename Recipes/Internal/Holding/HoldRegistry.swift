@@ -69,7 +69,7 @@ struct HeldScope: Sendable {
     let first: Hold
     var hold: Hold { first.latest }
     /// Whose turn it is among the scopes directly inside of this one.
-    let turns = ScopeTurns()
+    let turns = NestedScopeMutex()
 }
 
 /// What the scopes around the current task hold.

@@ -7,13 +7,13 @@
 /// Every step takes constant time, except for a listing and for a new connection.
 struct LocalLine {
     /// A contender. Numbers grow in the order in which the creates are sent, which is the order of the nodes.
-    typealias Seat = UInt64
+    typealias WaiterID = UInt64
 
     struct Role: Hashable {
         /// Whether shared contenders do not exclude it.
         let isShared: Bool
         /// Whether its node is named as a shared one. That of an upgradable reader is not.
-        let looksShared: Bool
+        let hasSharedName: Bool
     }
 
     /// What a contender does next.
@@ -21,7 +21,7 @@ struct LocalLine {
         /// Nobody is in its way, and no lock delay runs.
         case free
         /// It is woken when an earlier one of this line has moved.
-        case afterOwn
+        case behindLocalWaiter
         /// This node of another session is in its way.
         case behind(ContenderName)
         /// Only a listing tells.
@@ -29,7 +29,7 @@ struct LocalLine {
     }
 
     /// How a contender leaves.
-    enum Leaving: Hashable {
+    enum Departure: Hashable {
         /// Its delete has been sent.
         case sent
         /// The servers have performed its delete.
@@ -41,18 +41,18 @@ struct LocalLine {
     /// What stands directly before a contender.
     private enum Link: Hashable {
         case unknown
-        case nobody
+        case front
         /// The previous one of this line, as a listing has shown.
-        case own
+        case local
         /// The same by their numbers. That holds while the previous node is known to exist: a new parent counts from zero.
-        case ownByNumber
+        case localByNumber
         case foreign(ContenderName)
     }
 
     private struct Entry {
         let role: Role
-        var previous: Seat?
-        var next: Seat?
+        var previous: WaiterID?
+        var next: WaiterID?
         var name: ContenderName?
         /// Whether its create was answered on the present connection.
         var isFresh = false
@@ -62,11 +62,11 @@ struct LocalLine {
         var isGranted = false
     }
 
-    private var entries: [Seat: Entry] = [:]
-    private var last: Seat?
+    private var entries: [WaiterID: Entry] = [:]
+    private var last: WaiterID?
     private var connection: UInt32 = 0
     /// The contenders that have passed the lock on before the servers answered their deletes.
-    private var unansweredDeletes: Set<Seat> = []
+    private var unansweredDeletes: Set<WaiterID> = []
     /// One of those deletes has failed, so a released node may still stand before the contenders of this line.
     private var hasFailedDelete = false
 
@@ -85,28 +85,28 @@ struct LocalLine {
         }
     }
 
-    mutating func entered(_ seat: Seat, as role: Role) {
-        entries[seat] = Entry(role: role, previous: last)
-        if let last { entries[last]?.next = seat }
-        last = seat
+    mutating func entered(_ id: WaiterID, as role: Role) {
+        entries[id] = Entry(role: role, previous: last)
+        if let last { entries[last]?.next = id }
+        last = id
     }
 
     /// Its node has been made.
     ///
     /// - Parameter number: the connection as it was before the request.
-    mutating func named(_ seat: Seat, _ name: ContenderName, on number: UInt32) {
-        entries[seat]?.name = name
-        entries[seat]?.isFresh = number == connection
-        linkByNumber(seat)
-        if let next = entries[seat]?.next { linkByNumber(next) }
+    mutating func named(_ id: WaiterID, _ name: ContenderName, on number: UInt32) {
+        entries[id]?.name = name
+        entries[id]?.isFresh = number == connection
+        linkByNumber(id)
+        if let next = entries[id]?.next { linkByNumber(next) }
     }
 
-    private mutating func linkByNumber(_ seat: Seat) {
-        guard let entry = entries[seat], entry.isFresh, entry.link == .unknown, let name = entry.name,
+    private mutating func linkByNumber(_ id: WaiterID) {
+        guard let entry = entries[id], entry.isFresh, entry.link == .unknown, let name = entry.name,
             let previous = entry.previous.flatMap({ entries[$0] }), previous.isFresh,
             previous.name?.sequence == name.sequence - 1
         else { return }
-        entries[seat]?.link = .ownByNumber
+        entries[id]?.link = .localByNumber
     }
 
     /// A listing tells all contenders of the line who is before them.
@@ -118,41 +118,41 @@ struct LocalLine {
         guard number == connection else { return }
         let readers = areAll ? sorted.prefix(while: \.isShared).count : -1
         var (cursor, place) = (last, sorted.count - 1)
-        while let seat = cursor, let entry = entries[seat] {
+        while let id = cursor, let entry = entries[id] {
             cursor = entry.previous
             guard let name = entry.name else { continue }
             while place >= 0, name < sorted[place] { place -= 1 }
             guard place >= 0, sorted[place] == name else { continue }
-            if place <= readers { entries[seat]?.isBehindReaders = true }
+            if place <= readers { entries[id]?.isBehindReaders = true }
             // The listing may be older than what is known.
-            guard entry.link != .nobody, entry.link != .own else { continue }
+            guard entry.link != .front, entry.link != .local else { continue }
             if place == 0 {
-                if areAll { entries[seat]?.link = .nobody }
+                if areAll { entries[id]?.link = .front }
             } else if let previous = entry.previous, entries[previous]?.name == sorted[place - 1] {
-                entries[seat]?.link = .own
-            } else if entry.link != .ownByNumber {
-                entries[seat]?.link =
-                    ForeignNodes.isUsual(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
+                entries[id]?.link = .local
+            } else if entry.link != .localByNumber {
+                entries[id]?.link =
+                    ForeignNodes.hasStandardName(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
             }
         }
     }
 
     /// - Parameter number: the connection on which it has learned that nobody is before it; `nil` for a reader behind readers.
     /// - Returns: who is to be woken.
-    mutating func granted(_ seat: Seat, asFirstOn number: UInt32?) -> Seat? {
-        entries[seat]?.isGranted = true
-        if number == connection { entries[seat]?.link = .nobody }
-        guard let entry = entries[seat], entry.role.looksShared, let next = entry.next else { return nil }
+    mutating func granted(_ id: WaiterID, asFirstOn number: UInt32?) -> WaiterID? {
+        entries[id]?.isGranted = true
+        if number == connection { entries[id]?.link = .front }
+        guard let entry = entries[id], entry.role.hasSharedName, let next = entry.next else { return nil }
         return entries[next]?.role.isShared == true ? next : nil
     }
 
-    /// After ``Leaving/sent``, a second call reports the outcome of the delete.
+    /// After ``Departure/sent``, a second call reports the outcome of the delete.
     ///
     /// - Parameter isWatched: whether its node has a watch that has seen nothing.
     /// - Returns: who is to be woken.
-    mutating func left(_ seat: Seat, _ how: Leaving, isWatched: Bool) -> Seat? {
-        guard let entry = entries.removeValue(forKey: seat) else {
-            if unansweredDeletes.remove(seat) != nil, how != .deleted { hasFailedDelete = true }
+    mutating func left(_ id: WaiterID, _ how: Departure, isWatched: Bool) -> WaiterID? {
+        guard let entry = entries.removeValue(forKey: id) else {
+            if unansweredDeletes.remove(id) != nil, how != .deleted { hasFailedDelete = true }
             return nil
         }
         if let previous = entry.previous { entries[previous]?.next = entry.next }
@@ -161,12 +161,12 @@ struct LocalLine {
             return nil
         }
         entries[next]?.previous = entry.previous
-        if how == .sent { unansweredDeletes.insert(seat) }
+        if how == .sent { unansweredDeletes.insert(id) }
         switch (link, how) {
-        case (.own, .sent), (.own, .deleted), (.ownByNumber, .deleted): entries[next]?.link = entry.link
-        case (.ownByNumber, .sent): entries[next]?.link = isWatched ? entry.link : .unknown
-        case (.own, .unknown), (.ownByNumber, .unknown): entries[next]?.link = .unknown
-        case (.unknown, _), (.nobody, _), (.foreign, _): break
+        case (.local, .sent), (.local, .deleted), (.localByNumber, .deleted): entries[next]?.link = entry.link
+        case (.localByNumber, .sent): entries[next]?.link = isWatched ? entry.link : .unknown
+        case (.local, .unknown), (.localByNumber, .unknown): entries[next]?.link = .unknown
+        case (.unknown, _), (.front, _), (.foreign, _): break
         }
         return next
     }
@@ -174,12 +174,14 @@ struct LocalLine {
     // MARK: - Questions
 
     /// - Parameter isWatched: whether the node of a contender has a watch that has seen nothing.
-    func turn(of seat: Seat, isWatched: (Seat) -> Bool) -> Turn {
-        guard let entry = entries[seat] else { return .unknown }
-        if entry.link == .nobody || entry.role.isShared && entry.isBehindReaders { return .free }
+    func turn(of id: WaiterID, isWatched: (WaiterID) -> Bool) -> Turn {
+        guard let entry = entries[id] else { return .unknown }
+        if entry.link == .front || entry.role.isShared && entry.isBehindReaders { return .free }
         if let before = entry.previous, let previous = entries[before] {
-            guard entry.role.isShared, previous.role.looksShared, previous.isGranted else { return .afterOwn }
-            if entry.link == .own || entry.link == .ownByNumber && isWatched(before) { return .free }
+            guard entry.role.isShared, previous.role.hasSharedName, previous.isGranted else {
+                return .behindLocalWaiter
+            }
+            if entry.link == .local || entry.link == .localByNumber && isWatched(before) { return .free }
         }
         guard case .foreign(let other) = entry.link, !(entry.role.isShared && other.isShared) else { return .unknown }
         return .behind(other)
@@ -189,10 +191,10 @@ struct LocalLine {
     ///
     /// A receipt asserts that no earlier node exists. A server may throttle a delete and still perform the next request,
     /// so no receipt is given until every earlier delete has succeeded.
-    func owesReceipt(_ seat: Seat) -> Bool {
+    func owesReceipt(_ id: WaiterID) -> Bool {
         guard unansweredDeletes.isEmpty, !hasFailedDelete else { return false }
-        guard let entry = entries[seat], entry.link == .nobody else { return false }
+        guard let entry = entries[id], entry.link == .front else { return false }
         let link = entry.next.flatMap { entries[$0]?.link }
-        return link != .own && link != .ownByNumber
+        return link != .local && link != .localByNumber
     }
 }

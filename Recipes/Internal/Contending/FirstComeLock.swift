@@ -6,7 +6,7 @@ import RecipeLayouts
 ///
 /// The simple form: no queue and so no order, and every release wakes all who wait. Uncontended it costs one request to
 /// get and one to give up, if this session was the last to hold; else the parent is read first (``FirstComeParent``).
-struct FirstComers: Sendable {
+struct FirstComeLock: Sendable {
     let sessions: any SessionSource
     let path: String
     let identity: [UInt8]

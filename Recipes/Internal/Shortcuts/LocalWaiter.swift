@@ -3,18 +3,18 @@ import ConclaveCore
 import Synchronization
 
 /// One contender's part in the ``LocalLine`` of its session and path. It leaves the line at the latest when it is dropped.
-final class LocalSeat: Sendable {
+final class LocalWaiter: Sendable {
     /// A line with what its contenders wait by. It lasts while somebody has it.
-    final class Bench: Sendable {
+    final class SharedLine: Sendable {
         fileprivate struct State {
             var line = LocalLine()
-            var sitters: [LocalLine.Seat: Sitter] = [:]
-            var lastSeat: LocalLine.Seat = 0
+            var registrations: [LocalLine.WaiterID: Registration] = [:]
+            var lastID: LocalLine.WaiterID = 0
         }
 
         /// The benches of one session.
         private final class Table: SessionLocal {
-            struct Entry { weak var bench: Bench? }
+            struct Entry { weak var shared: SharedLine? }
             let byPath = Mutex<[NodeName: Entry]>([:])
         }
 
@@ -22,12 +22,12 @@ final class LocalSeat: Sendable {
         private let table: Table
         private let path: NodeName
 
-        static func at(_ path: String, of client: ZooKeeperClient) -> Bench {
+        static func at(_ path: String, of client: ZooKeeperClient) -> SharedLine {
             let (table, path) = (client.locals[Table.self], NodeName(path))
             return table.byPath.withLock { byPath in
-                if let known = byPath[path]?.bench { return known }
-                let new = Bench(table, path)
-                byPath[path] = Table.Entry(bench: new)
+                if let known = byPath[path]?.shared { return known }
+                let new = SharedLine(table, path)
+                byPath[path] = Table.Entry(shared: new)
                 return new
             }
         }
@@ -37,7 +37,7 @@ final class LocalSeat: Sendable {
         deinit {
             // Another one may have taken its place, and is let go outside of the lock.
             _ = table.byPath.withLock { byPath in
-                let present = byPath[path]?.bench
+                let present = byPath[path]?.shared
                 if present == nil { byPath[path] = nil }
                 return present
             }
@@ -47,7 +47,7 @@ final class LocalSeat: Sendable {
         var count: Int { state.withLock { $0.line.count } }
     }
 
-    fileprivate struct Sitter {
+    fileprivate struct Registration {
         let wake: @Sendable () -> Void
         var watch: Watch?
 
@@ -55,75 +55,78 @@ final class LocalSeat: Sendable {
     }
 
     private let client: ZooKeeperClient
-    private let bench: Bench
-    private let seat: LocalLine.Seat
+    private let shared: SharedLine
+    private let id: LocalLine.WaiterID
     private let hasLeft = Atomic(false)
 
-    /// Takes the last seat.
+    /// Takes the last id.
     ///
     /// - Parameters:
     ///   - wake: is called when its ``turn`` may have changed.
     ///   - submit: gives the create to the client, so that seats and nodes are in one order.
     init(
-        on bench: Bench, of client: ZooKeeperClient, as role: LocalLine.Role, wake: @escaping @Sendable () -> Void,
+        on shared: SharedLine, of client: ZooKeeperClient, as role: LocalLine.Role,
+        wake: @escaping @Sendable () -> Void,
         submit: () -> Void
     ) {
-        (self.client, self.bench) = (client, bench)
-        seat = bench.state.withLock { state in
-            state.lastSeat += 1
-            let seat = state.lastSeat
-            state.sitters[seat] = Sitter(wake: wake)
-            state.line.entered(seat, as: role)
+        (self.client, self.shared) = (client, shared)
+        id = shared.state.withLock { state in
+            state.lastID += 1
+            let id = state.lastID
+            state.registrations[id] = Registration(wake: wake)
+            state.line.entered(id, as: role)
             submit()
-            return seat
+            return id
         }
     }
 
     deinit { leave(.unknown) }
 
-    var turn: LocalLine.Turn { change { line, sitters in line.turn(of: seat) { sitters[$0]?.isWatched ?? false } } }
+    var turn: LocalLine.Turn {
+        change { line, registrations in line.turn(of: id) { registrations[$0]?.isWatched ?? false } }
+    }
 
     /// See ``LocalLine/owesReceipt(_:)``.
-    var owesReceipt: Bool { change { line, _ in line.owesReceipt(seat) } }
+    var owesReceipt: Bool { change { line, _ in line.owesReceipt(id) } }
 
     func named(_ name: ContenderName, on connection: UInt32) {
-        change { line, _ in line.named(seat, name, on: connection) }
+        change { line, _ in line.named(id, name, on: connection) }
     }
 
     /// Keeps the watch on the own node.
     func watched(by watch: Watch) {
         // The one before is dropped outside of the lock.
-        _ = change { _, sitters in
-            defer { sitters[seat]?.watch = watch }
-            return sitters[seat]?.watch
+        _ = change { _, registrations in
+            defer { registrations[id]?.watch = watch }
+            return registrations[id]?.watch
         }
     }
 
     func listed(_ names: [String], areAll: Bool, on connection: UInt32) {
         // Who is alone learns all that from its own look at the names.
-        guard bench.count > 1 else { return }
+        guard shared.count > 1 else { return }
         let sorted = names.compactMap(ContenderName.init).sorted()
         change { line, _ in line.listed(sorted, areAll: areAll && sorted.count == names.count, on: connection) }
     }
 
     func granted(asFirstOn connection: UInt32?) {
-        change { line, sitters in line.granted(seat, asFirstOn: connection).flatMap { sitters[$0] } }?.wake()
+        change { line, registrations in line.granted(id, asFirstOn: connection).flatMap { registrations[$0] } }?.wake()
     }
 
     /// Only the first call counts, except that `.sent` is followed by the outcome of the delete.
-    func leave(_ how: LocalLine.Leaving) {
+    func leave(_ how: LocalLine.Departure) {
         guard !hasLeft.logicalOr(how != .sent, ordering: .relaxed).oldValue else { return }
-        let sitters = change { line, sitters in
-            let own = sitters.removeValue(forKey: seat)
-            return (own, next: line.left(seat, how, isWatched: own?.isWatched ?? false).flatMap { sitters[$0] })
+        let registrations = change { line, registrations in
+            let own = registrations.removeValue(forKey: id)
+            return (own, next: line.left(id, how, isWatched: own?.isWatched ?? false).flatMap { registrations[$0] })
         }
-        sitters.next?.wake()
+        registrations.next?.wake()
     }
 
-    private func change<R: Sendable>(_ body: (inout LocalLine, inout [LocalLine.Seat: Sitter]) -> R) -> R {
-        bench.state.withLock { state in
+    private func change<R: Sendable>(_ body: (inout LocalLine, inout [LocalLine.WaiterID: Registration]) -> R) -> R {
+        shared.state.withLock { state in
             state.line.connected(by: client.connectionNumber)
-            return body(&state.line, &state.sitters)
+            return body(&state.line, &state.registrations)
         }
     }
 }

@@ -11,11 +11,11 @@ import ConclaveCore
 ///   only the watch of the next contender sees it.
 ///
 /// Whoever gets neither lists, as behind the nodes of other libraries.
-struct QueueExit: Sendable {
+struct ReleaseNotifier: Sendable {
     /// The own node.
     let path: String
     let acl: [ACL]
-    let seat: LocalSeat?
+    let waiter: LocalWaiter?
     /// Whether nobody is before it, and its token is below those of all behind it.
     let isFirst: Bool
     /// Whether it has seen other contenders.
@@ -28,12 +28,12 @@ struct QueueExit: Sendable {
     ///
     /// - Parameter isLate: whether others have had time to come unseen.
     func receipt(isLate: Bool) -> [WriteOperation] {
-        guard hasMetOthers || isLate, seat?.owesReceipt ?? isFirst else { return [] }
+        guard hasMetOthers || isLate, waiter?.owesReceipt ?? isFirst else { return [] }
         let receipt = Self.receipt(of: path)
         return [.create(receipt, [], mode: .ephemeral, acl: acl), .delete(receipt)]
     }
 
-    /// Sends the delete. The caller tells the seat what comes of it.
+    /// Sends the delete. The caller tells the waiter what comes of it.
     ///
     /// - Parameters:
     ///   - marker: goes in the same transaction.
@@ -45,13 +45,13 @@ struct QueueExit: Sendable {
         let operations = receipt + [.delete(path)] + (marker.map { [.delete($0)] } ?? [])
         var pipeline = Pipeline(client)
         let answer = operations.count == 1 ? pipeline.delete(path) : pipeline.transaction(operations)
-        let isPassedOn = seat != nil && hasMetOthers && receipt.isEmpty && isQuiet
+        let isPassedOn = waiter != nil && hasMetOthers && receipt.isEmpty && isQuiet
         await pipeline.sendRegardless(isPassedOn ? .soon : .now)
         // The servers may refuse a receipt, and with it the delete.
         if !receipt.isEmpty || answer.hasFailed {
-            seat?.leave(.unknown)
+            waiter?.leave(.unknown)
         } else if isQuiet {
-            seat?.leave(.sent)
+            waiter?.leave(.sent)
         }
         return answer
     }

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// The first in an election makes sure that its term is above all terms that began out of turn.
-extension Queueing {
+extension QueueContender {
     /// If the own node is older than the last of those terms, replaces it by a new one at the same place, and dates that. If
     /// it is younger, so are all behind it, and the date is not needed any more.
     func renew(_ own: Node) async throws(ZooKeeperError) -> Progress {
@@ -21,7 +21,7 @@ extension Queueing {
     }
 
     private func renew(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Progress {
-        let (old, new, dated) = (node(own.name.text), node(successor.text), node(HandOver.dateName))
+        let (old, new, dated) = (node(own.name.text), node(successor.text), node(HandOver.recordName))
         var current = own
         // After a lost answer or a closed window the other node may stand there, or none.
         var isCertain = true

@@ -5,8 +5,8 @@ import ConclaveCore
 ///
 /// One transaction queues at all of them. Transactions are in one order, so of two attempts one is before the other in
 /// every queue that they share: no circle of waiters can close, whatever locks they name. Then the attempt waits until
-/// it stands first everywhere, for one obstacle at a time.
-final class JointQueueing {
+/// it stands first everywhere, for one predecessor at a time.
+final class MultiLockContender {
     /// What there is of the attempt on the servers.
     private enum Standing {
         case nothing
@@ -54,7 +54,7 @@ final class JointQueueing {
                         // Judged at once: the lists can be long, and are not kept by those who wait.
                         switch judge(own, try await look(with: own)) {
                         case .first(let czxid, let orphans, let mixed):
-                            for path in mixed { try await FirstComers.refuseHolder(at: path, with: client) }
+                            for path in mixed { try await FirstComeLock.refuseHolder(at: path, with: client) }
                             guard try await attempt.isWindowOpen() else { continue }
                             switch try await pass(orphans, own) {
                             case .over: return (heldNodes(own), czxid)
@@ -66,8 +66,8 @@ final class JointQueueing {
                         case .behind where attempt.isTry, .behindOwnHold where attempt.isTry:
                             try await leave(own)
                             return nil
-                        case .behind(let obstacle, let place):
-                            try await wait(for: obstacle, place, own)
+                        case .behind(let predecessor, let place):
+                            try await wait(for: predecessor, place, own)
                         case .behindOwnHold(let path):
                             try await leave(own)
                             throw ZooKeeperError(.selfDeadlock, path: path)
@@ -162,21 +162,21 @@ final class JointQueueing {
         guard let first = look.first, first.ephemeralOwner == client.sessionID else { return .gone }
         tellPosition(own, look)
         let ownHolds = TaskHolds.names
-        var obstacle: Judgement?
+        var predecessor: Judgement?
         for (place, member) in members.enumerated() {
             guard
                 let queue = QueuePlace(
                     of: own[place], isShared: member.kind.isShared, among: look.queues[place], ownHolds: ownHolds)
             else { return .gone }
-            guard let nearest = queue.obstacle else { continue }
+            guard let nearest = queue.predecessor else { continue }
             if queue.isBehindOwnHold { return .behindOwnHold(member.path) }
-            if obstacle == nil { obstacle = .behind(nearest, place) }
+            if predecessor == nil { predecessor = .behind(nearest, place) }
         }
-        if let obstacle { return obstacle }
+        if let predecessor { return predecessor }
         return .first(
             first.czxid,
             zip(members, look.queues).flatMap { LockDelay.orphans(among: $0.1, below: $0.0.path) },
-            mixed: zip(members, look.queues).filter { $0.1.contains(FirstComers.nodeName) }.map(\.0.path))
+            mixed: zip(members, look.queues).filter { $0.1.contains(FirstComeLock.nodeName) }.map(\.0.path))
     }
 
     private func pass(
@@ -186,7 +186,7 @@ final class JointQueueing {
         return try await LockDelay(attempt: attempt, own: own.indices.map { node(own[$0], $0) }).pass(orphans)
     }
 
-    // MARK: - Queueing
+    // MARK: - QueueContender
 
     private func queue() async throws(ZooKeeperError) {
         standing = .unknown
@@ -232,8 +232,9 @@ final class JointQueueing {
     }
 
     /// Waits until the one in the way has gone, or something has happened to the own node behind it.
-    private func wait(for obstacle: ContenderName, _ place: Int, _ own: [ContenderName]) async throws(ZooKeeperError) {
-        guard try await attempt.watchExists(node(obstacle, place)) != nil,
+    private func wait(for predecessor: ContenderName, _ place: Int, _ own: [ContenderName]) async throws(ZooKeeperError)
+    {
+        guard try await attempt.watchExists(node(predecessor, place)) != nil,
             try await attempt.watchExists(node(own[place], place)) != nil
         else { return }
         while try await attempt.wait(upTo: report?.interval) == nil { tellPosition(own, try await look(with: own)) }
@@ -250,7 +251,7 @@ final class JointQueueing {
         if let farthest = positions.max(by: { $0.ahead < $1.ahead }) { report.tell(farthest) }
     }
 
-    // MARK: - Leaving
+    // MARK: - Departure
 
     /// Some of the nodes have gone while the session lives: gives the others up and queues again, under a new id.
     private func beginAnew() throws(ZooKeeperError) {

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// The queue, the leases and the limit of a semaphore, read in this order.
-struct SemaphorePicture {
+struct SemaphoreState {
     /// Where somebody in the queue stands.
     enum Place: Equatable {
         /// First, and enough leases are left; with the version of the limit's node, if it is in one.
@@ -28,10 +28,10 @@ struct SemaphorePicture {
             if case .shared(let path, _) = plan.limit { limit = pipeline.data(at: path) }
         }
 
-        /// See ``SemaphorePicture/init(queue:leases:limit:of:)``.
-        func picture(with queue: [String]) async throws(ZooKeeperError) -> SemaphorePicture? {
+        /// See ``SemaphoreState/init(queue:leases:limit:of:)``.
+        func picture(with queue: [String]) async throws(ZooKeeperError) -> SemaphoreState? {
             // Servers remove the parents of the queue and of the leases when they are empty.
-            try SemaphorePicture(
+            try SemaphoreState(
                 queue: queue, leases: try await leases.valueIfPresent()?.names ?? [],
                 limit: try await limit?.valueIfPresent(), of: plan)
         }
@@ -64,7 +64,7 @@ struct SemaphorePicture {
     /// - Parameter ownHolds: names of nodes that the task tree holds.
     func place(of own: ContenderName, wanting permits: Int, ownHolds: Set<NodeName>) -> Place {
         guard let place = QueuePlace(of: own, isShared: false, among: queue) else { return .gone }
-        if let obstacle = place.obstacle { return .behind(obstacle) }
+        if let predecessor = place.predecessor { return .behind(predecessor) }
         if limit - leases.count >= permits { return .free(limitVersion: limitVersion) }
         // A limit in a node may be raised.
         let isBlocked = limitVersion == nil && limit - leases.count { ownHolds.contains($0) } < permits

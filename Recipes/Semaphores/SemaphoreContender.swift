@@ -12,7 +12,7 @@ import ConclaveCore
 /// queue and creates its leases; else it watches the leases, as the only one of all who wait, and the limit if that is
 /// a node. So only the first client in the queue can take leases, and the number that it has counted cannot have grown
 /// when its transaction takes effect.
-final class Leasing {
+final class SemaphoreContender {
     /// Leases that were got.
     struct Leases {
         let paths: [String]
@@ -39,12 +39,12 @@ final class Leasing {
     private var id: AttemptID
     private var standing = Standing.nothing
     private var rounds = 0
-    private let lookout: QueueLookout
+    private let watcher: PredecessorWatcher
     private var leaseParents: ParentGuess
     /// Whether the servers have refused a receipt.
     private var hasBeenRefused = false
     /// The leases and the limit, if they have been asked for behind a listing of the queue.
-    private var asked: SemaphorePicture.Questions?
+    private var asked: SemaphoreState.Questions?
 
     /// - Parameter permits: how many leases it wants, all or none.
     init(_ attempt: Attempt, _ plan: SemaphorePlan, permits: Int, report: PositionReport?) {
@@ -54,8 +54,8 @@ final class Leasing {
         self.permits = permits
         id = AttemptID(drawnBy: attempt.client).marked
         leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
-        let role = LocalLine.Role(isShared: false, looksShared: false)
-        lookout = QueueLookout(
+        let role = LocalLine.Role(isShared: false, hasSharedName: false)
+        watcher = PredecessorWatcher(
             attempt, at: plan.locks, trusting: .init(role, hasReport: report != nil, attempt))
     }
 
@@ -111,15 +111,15 @@ final class Leasing {
     // MARK: - Looking
 
     /// - Parameter first: the own node if it is known to be the first: then the queue is not listed.
-    private func look(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphorePicture {
+    private func look(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphoreState {
         while true {
             var pipeline = Pipeline(client)
-            let questions: SemaphorePicture.Questions
-            if let asked = asked.take(), lookout.hasAsked {
+            let questions: SemaphoreState.Questions
+            if let asked = asked.take(), watcher.hasAsked {
                 questions = asked
             } else {
-                if first == nil, !lookout.hasAsked { lookout.ask(in: &pipeline) }
-                questions = SemaphorePicture.Questions(plan, in: &pipeline)
+                if first == nil, !watcher.hasAsked { watcher.ask(in: &pipeline) }
+                questions = SemaphoreState.Questions(plan, in: &pipeline)
                 await pipeline.send()
             }
             let queue = if let first { [first.text] } else { try await queueNames() }
@@ -130,14 +130,14 @@ final class Leasing {
 
     private func queueNames() async throws(ZooKeeperError) -> [String] {
         do {
-            return try await lookout.names()
+            return try await watcher.names()
         } catch let error where error.code == .noNode {
             return []
         }
     }
 
     /// The same, and tells the position.
-    private func look(from own: ContenderName) async throws(ZooKeeperError) -> SemaphorePicture {
+    private func look(from own: ContenderName) async throws(ZooKeeperError) -> SemaphoreState {
         let picture = if case .first = standing { try await look(first: own) } else { try await look() }
         if let report, let position = picture.position(of: own, wanting: permits) { report.tell(position) }
         return picture
@@ -161,26 +161,26 @@ final class Leasing {
         }
     }
 
-    // MARK: - Queueing and taking
+    // MARK: - QueueContender and taking
 
     private func queue() async throws(ZooKeeperError) {
         standing = .unknown
         let made: CreatedNode
         do throws(ZooKeeperError) {
-            made = try await lookout.enter(plan.queueNode(of: id), plan.identity) {
-                asked = SemaphorePicture.Questions(plan, in: &$0)
+            made = try await watcher.enter(plan.queueNode(of: id), plan.identity) {
+                asked = SemaphoreState.Questions(plan, in: &$0)
             }
         } catch {
             if !error.isOutcomeUnknown { standing = .nothing }
             throw error
         }
         // Those of a create that has missed its parent: leases count only if they were read behind the queue.
-        if !lookout.hasAsked { asked = nil }
+        if !watcher.hasAsked { asked = nil }
         guard let name = ContenderName(NodeName(ofNodeAt: made.path).text) else {
             throw ZooKeeperError(.protocolViolation, path: made.path)
         }
         try accept(name, made.stat)
-        if case .queued = standing, !lookout.hasAsked { try await wait(name, behind: nil) }
+        if case .queued = standing, !watcher.hasAsked { try await wait(name, behind: nil) }
     }
 
     /// Takes a node in the queue as ours if this session owns it (S6).
@@ -198,8 +198,8 @@ final class Leasing {
     /// - Returns: `nil` if the servers have refused it, for a reason that a new look shows.
     private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
         let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
-        let exit = lookout.granted(node(own), isFirst: true)
-        let receipt = hasBeenRefused ? [] : exit.receipt(isLate: false)
+        let notifier = watcher.granted(node(own), isFirst: true)
+        let receipt = hasBeenRefused ? [] : notifier.receipt(isLate: false)
         var operations = receipt + [.delete(node(own))]
         operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
         // Tells the facts of the first lease, which the create in a transaction does not.
@@ -216,7 +216,7 @@ final class Leasing {
             await pipeline.send()
             for case .dataSet(let stat) in try await taking.value() {
                 leaseParents.found()
-                exit.seat?.leave(.deleted)
+                notifier.waiter?.leave(.deleted)
                 return Leases(paths: leases, czxid: stat.czxid)
             }
         } catch {
@@ -261,7 +261,7 @@ final class Leasing {
     /// Waits until the one in the way has gone, or something has happened to the own node.
     private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
         // A look that fails is left out.
-        let news = try await lookout.wait(own, behind: other, every: report?.interval) {
+        let news = try await watcher.wait(own, behind: other, every: report?.interval) {
             _ = try? await look(from: own)
         }
         if news == .free { standing = .first(own) }
@@ -287,11 +287,11 @@ final class Leasing {
 
     /// Waits until a watch fires; the own node is watched too.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
-        guard try await lookout.watch(node(own)) else { return standing = .queued(own) }
+        guard try await watcher.watch(node(own)) else { return standing = .queued(own) }
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await look(from: own) }
     }
 
-    // MARK: - Leaving
+    // MARK: - Departure
 
     /// The own node has gone while the session lives: queues again, under a new id.
     private func beginAnew() throws(ZooKeeperError) {
@@ -315,7 +315,7 @@ final class Leasing {
     private func withdraw() {
         switch standing {
         case .nothing, .left: break
-        case .queued(let own), .first(let own): lookout.abandon(node(own))
+        case .queued(let own), .first(let own): watcher.abandon(node(own))
         case .unknown:
             for parent in [plan.locks, plan.leases] {
                 attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in

@@ -14,10 +14,10 @@ import ConclaveCore
 /// Rules, with the promises of the safety statement that rest on them:
 /// - a node counts as ours only if its owner is this session (S6);
 /// - the place is given only while the hold window is open, and only if a listing shows the node first among those it must wait
-///   for, or the one before it has said so when it left (``QueueExit``); every other event leads to a listing (S1, S8);
+///   for, or the one before it has said so when it left (``ReleaseNotifier``); every other event leads to a listing (S1, S8);
 /// - only the node directly in the way is watched: releasing wakes one waiter (S8);
 /// - every way out that is not a hold removes the node, or, where its name is not known, whatever bears the id (S7).
-final class Queueing {
+final class QueueContender {
     /// The node of an attempt.
     struct Node {
         let name: ContenderName
@@ -50,7 +50,7 @@ final class Queueing {
     private var mayHaveTakenOver = false
     /// Whether the servers refuse a takeover for a reason that stays: then the own turn is waited for.
     private var isTakeoverRefused = false
-    private let lookout: QueueLookout
+    private let watcher: PredecessorWatcher
     /// Whether the last look has shown that nobody is before the own node, also no reader.
     private var isLowest = false
     /// Children that only look like contenders.
@@ -78,8 +78,9 @@ final class Queueing {
         let drawn = AttemptID(drawnBy: attempt.client)
         id = kind == .latch ? drawn.marked : drawn
         // Candidates change places, so they form no line.
-        let role = kind == .latch ? nil : LocalLine.Role(isShared: isShared, looksShared: kind.isShared)
-        lookout = QueueLookout(attempt, at: attempt.path, trusting: .init(role, hasReport: report != nil, attempt))
+        let role = kind == .latch ? nil : LocalLine.Role(isShared: isShared, hasSharedName: kind.isShared)
+        watcher = PredecessorWatcher(
+            attempt, at: attempt.path, trusting: .init(role, hasReport: report != nil, attempt))
     }
 
     /// Competes until the own node is first and may be granted.
@@ -108,8 +109,8 @@ final class Queueing {
     }
 
     /// The node holds: how it is to be given up.
-    func granted(_ own: Node) -> QueueExit {
-        lookout.granted(node(own.name.text), isFirst: isLowest && !own.isReplacement)
+    func granted(_ own: Node) -> ReleaseNotifier {
+        watcher.granted(node(own.name.text), isFirst: isLowest && !own.isReplacement)
     }
 
     var client: ZooKeeperClient { attempt.client }
@@ -132,7 +133,7 @@ final class Queueing {
     private func stand() async throws(ZooKeeperError) -> Node {
         while true {
             do throws(ZooKeeperError) {
-                let made = try await lookout.enter(node("_c_\(id.text)-\(kind.mark)"), identity)
+                let made = try await watcher.enter(node("_c_\(id.text)-\(kind.mark)"), identity)
                 if let own = try accept(made.path, made.stat) { return own }
                 id = id.next
             } catch {
@@ -174,7 +175,7 @@ final class Queueing {
                 for twin in marked.dropFirst() { attempt.remove(node(twin.text)) }
                 guard let stat = try await client.exists(node(first.text)) else { return nil }
                 let own = try accept(node(first.text), stat)
-                if own != nil { lookout.found(in: listing, first) }
+                if own != nil { watcher.found(in: listing, first) }
                 return own
             } catch {
                 try await attempt.recover(from: error)
@@ -186,17 +187,17 @@ final class Queueing {
 
     /// Waits until nobody is in the way. Removes the own node if it does not come to that.
     private func advance(_ start: Node) async throws(ZooKeeperError) -> Progress {
-        var (own, mustList) = (start, lookout.hasAsked)
+        var (own, mustList) = (start, watcher.hasAsked)
         do throws(ZooKeeperError) {
             while true {
                 do throws(ZooKeeperError) {
                     let lists = exchange(&mustList, with: true)
                     switch lists ? try judge(own, among: try await list(before: own.name)) : .behind(nil) {
                     case .free:
-                        if mayHaveFirstComer { try await FirstComers.refuseHolder(at: attempt.path, with: client) }
+                        if mayHaveFirstComer { try await FirstComeLock.refuseHolder(at: attempt.path, with: client) }
                         if try await attempt.isWindowOpen() { return .first(own) }
-                    case .behind(let obstacle):
-                        if try await isFreed(own, behind: obstacle), try await attempt.isWindowOpen() {
+                    case .behind(let predecessor):
+                        if try await isFreed(own, behind: predecessor), try await attempt.isWindowOpen() {
                             return .first(own)
                         }
                     case .busy:
@@ -243,7 +244,7 @@ final class Queueing {
         if let report {
             report.tell(QueuePosition(ahead: place.ahead, total: names.count { ContenderName($0) != nil }))
         }
-        guard let obstacle = place.obstacle else {
+        guard let predecessor = place.predecessor else {
             isLowest = !isShared || QueuePlace(of: own.name, isShared: false, among: names)?.ahead == 0
             return .free
         }
@@ -256,27 +257,27 @@ final class Queueing {
         {
             return .offered(first)
         }
-        return .behind(obstacle)
+        return .behind(predecessor)
     }
 
     /// The names of the children, without those that do not contend.
     private func list(before own: ContenderName?) async throws(ZooKeeperError) -> [String] {
-        let names = try await lookout.names()
+        let names = try await watcher.names()
         // One pass over a long queue tells that there is nothing else to look for.
-        let others = names.filter { !ForeignNodes.isUsual($0) || HoldMarker($0) != nil }
+        let others = names.filter { !ForeignNodes.hasStandardName($0) || HoldMarker($0) != nil }
         try await foreignNodes.look(at: others, below: attempt.path, before: own, with: client)
         if own != nil {
             orphans = others.isEmpty ? [] : LockDelay.orphans(among: names, below: attempt.path)
-            isDated = others.contains(HandOver.dateName)
-            mayHaveFirstComer = others.contains(FirstComers.nodeName)
+            isDated = others.contains(HandOver.recordName)
+            mayHaveFirstComer = others.contains(FirstComeLock.nodeName)
             hasOffers = others.contains(where: HandOver.isOffer)
         }
         return foreignNodes.without(names)
     }
 
     /// Waits; `false` if only a listing tells what has happened.
-    private func isFreed(_ own: Node, behind obstacle: ContenderName?) async throws(ZooKeeperError) -> Bool {
-        let news = try await lookout.wait(own.name, behind: obstacle, every: report?.interval) {
+    private func isFreed(_ own: Node, behind predecessor: ContenderName?) async throws(ZooKeeperError) -> Bool {
+        let news = try await watcher.wait(own.name, behind: predecessor, every: report?.interval) {
             await tellPosition(own)
         }
         guard news == .free else { return false }
@@ -305,7 +306,7 @@ final class Queueing {
             let results = try await client.transaction([
                 .delete(node(offer)), .delete(node(first.text)), .delete(node(own.name.text)),
                 .create(node(name), identity, mode: .ephemeral, acl: attempt.acl),
-                .setData(node(HandOver.dateName), []), .setData(node(name), identity),
+                .setData(node(HandOver.recordName), []), .setData(node(name), identity),
             ])
             (mayHaveTakenOver, id) = (false, id.next)
             // The last write tells the facts of the new node, which the create in a transaction does not.
@@ -343,7 +344,7 @@ final class Queueing {
         }
     }
 
-    // MARK: - Leaving
+    // MARK: - Departure
 
     /// A try has left nothing behind when it returns, unless it was cancelled or has lost its connection.
     private func leave(_ own: Node) async {
@@ -356,7 +357,7 @@ final class Queueing {
 
     /// Removes the own node in the background, and what a takeover may have put in its place.
     func abandon(_ own: Node) {
-        lookout.abandon(node(own.name.text))
+        watcher.abandon(node(own.name.text))
         if mayHaveTakenOver { sweep(id.next) }
     }
 

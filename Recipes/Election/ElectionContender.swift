@@ -1,27 +1,103 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The first in an election makes sure that its term is above all terms that began out of turn.
-extension QueueContender {
-    /// If the own node is older than the last of those terms, replaces it by a new one at the same place, and dates that. If
-    /// it is younger, so are all behind it, and the date is not needed any more.
-    func renew(_ own: Node) async throws(ZooKeeperError) -> Progress {
-        guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else {
-            return .first(own)
+/// A candidate in an election. It queues like the contender of a lock, and adds the candidate's side of a
+/// ``HandOver``: it takes the leader's place when the leader offers it, and it keeps terms increasing afterwards.
+final class ElectionContender: QueueContender {
+    /// The leader's offer to this candidate, if the last listing showed one.
+    private var offer: (leader: ContenderName, name: String)?
+    /// Whether the last listing showed the node that records the latest hand-over.
+    private var hasHandOverRecord = false
+    /// Whether a takeover was sent without a reply, so that a node with the next id may exist.
+    private var mayHaveTakenOver = false
+    /// Whether the servers rejected a takeover for a permanent reason. The candidate then waits for its normal turn.
+    private var isTakeoverRefused = false
+    /// The name of the node that a term renewal in progress may have created.
+    private var renewal: ContenderName?
+
+    override func listed(_ names: [String], special: [String], for own: ContenderName) {
+        (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
+        guard !isTakeoverRefused, special.contains(where: HandOver.isOffer),
+            let leader = names.lazy.compactMap(ContenderName.init).min(),
+            let name = HandOver.offerName(from: leader.text, to: own.text), names.contains(name)
+        else { return }
+        offer = (leader, name)
+    }
+
+    override func wait(_ own: inout Node, behind predecessor: ContenderName?) async throws(ZooKeeperError) -> Bool {
+        if let offer, predecessor != nil {
+            own = try await takeOver(from: offer.leader, offer: offer.name, own) ?? own
+            return false
         }
+        let isFirst = try await super.wait(&own, behind: predecessor)
+        // A predecessor gives a receipt only if its term is lower than this candidate's, so no renewal is needed.
+        if isFirst { hasHandOverRecord = false }
+        return isFirst
+    }
+
+    /// Looks for the node of a takeover whose reply was lost. That node has the next id.
+    override func findReplacement(of own: inout Node) async throws(ZooKeeperError) -> Bool {
+        let new = mayHaveTakenOver ? try await find(id.next) : nil
+        mayHaveTakenOver = false
+        if let new { (own, id) = (Node(name: new.name, czxid: new.czxid, isReplacement: true), id.next) }
+        return new != nil
+    }
+
+    override func prepareGrant(_ own: inout Node) async throws(ZooKeeperError) -> Outcome {
+        let outcome = try await super.prepareGrant(&own)
+        guard outcome == .first, hasHandOverRecord else { return outcome }
+        guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else { return .first }
+        renewal = successor
+        let renewed = try await renewTerm(own, as: successor)
+        (own, renewal) = (renewed ?? own, nil)
+        return renewed == nil ? .lost : .first
+    }
+
+    /// Deletes the candidate's node in the background, and any node that may have replaced it.
+    override func abandon(_ own: Node) {
+        super.abandon(own)
+        if mayHaveTakenOver { attempt.removeNodes(of: id.next, below: attempt.path) }
+        if let renewal { attempt.remove(node(renewal.text)) }
+    }
+
+    /// Accepts the leader's offer. One transaction deletes the offer, the leader's node and this candidate's node, and
+    /// creates a node with the next id and the leader's sequence number.
+    ///
+    /// - Returns: the new node, or `nil` if the servers rejected the transaction.
+    private func takeOver(from leader: ContenderName, offer: String, _ own: Node) async throws(ZooKeeperError) -> Node?
+    {
+        let new = node(HandOver.successor(of: leader, attempt: id.next))
+        mayHaveTakenOver = true
         do throws(ZooKeeperError) {
-            return try await renew(own, as: successor)
+            let results = try await client.transaction(replacing([offer, leader.text, own.name.text], by: new))
+            (mayHaveTakenOver, id) = (false, id.next)
+            guard case .dataSet(let stat)? = results.last else { throw ZooKeeperError(.protocolViolation, path: new) }
+            return try accept(new, stat).map { Node(name: $0.name, czxid: $0.czxid, isReplacement: true) }
         } catch {
-            if !error.isSessionOver {
-                abandon(own)
-                attempt.remove(node(successor.text))
-            }
-            throw error
+            if error.isOutcomeUnknown || error.isSessionOver || error.code.isWorthReconnecting { throw error }
+            mayHaveTakenOver = false
+            // `noNode` and `nodeExists` only mean that this offer is out of date, so a later offer may succeed.
+            isTakeoverRefused = error.code != .noNode && error.code != .nodeExists
+            return nil
         }
     }
 
-    private func renew(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Progress {
-        let (old, new, dated) = (node(own.name.text), node(successor.text), node(HandOver.recordName))
+    /// Returns a transaction that deletes the children `names`, creates `new` and updates the hand-over record. Its
+    /// last write serves to get the new node's `Stat`, which a create inside a transaction does not return.
+    private func replacing(_ names: [String], by new: String) -> [WriteOperation] {
+        let create = WriteOperation.create(new, identity, mode: .ephemeral, acl: attempt.acl)
+        let record = WriteOperation.setData(node(HandOver.recordName), [])
+        return names.map { .delete(node($0)) } + [create, record, .setData(new, identity)]
+    }
+
+    /// Makes this candidate's term higher than the term of the latest hand-over.
+    ///
+    /// A node that is older than the hand-over is replaced by a new node with the same sequence number. If the node is
+    /// newer, so are all nodes behind it, and the hand-over record is deleted.
+    ///
+    /// - Returns: the node with which to lead, or `nil` if another client has deleted the candidate's node.
+    private func renewTerm(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Node? {
+        let (old, new, recordPath) = (node(own.name.text), node(successor.text), node(HandOver.recordName))
         var current = own
         // After a lost answer or a closed window the other node may stand there, or none.
         var isCertain = true
@@ -31,36 +107,33 @@ extension QueueContender {
                     if let stat = try await client.exists(new) {
                         current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
                     } else if try await client.exists(old) == nil {
-                        return .lost
+                        return nil
                     }
                 }
-                if current.name == own.name, let date = try await client.exists(dated) {
-                    if own.czxid < date.mzxid {
-                        let results = try await client.transaction([
-                            .delete(old), .create(new, identity, mode: .ephemeral, acl: attempt.acl),
-                            .setData(dated, []), .setData(new, identity),
-                        ])
+                if current.name == own.name, let record = try await client.exists(recordPath) {
+                    if own.czxid < record.mzxid {
+                        let results = try await client.transaction(replacing([own.name.text], by: new))
                         guard case .dataSet(let stat)? = results.last else {
                             throw ZooKeeperError(.protocolViolation, path: new)
                         }
                         current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
-                    } else if own.czxid > date.mzxid {
+                    } else if own.czxid > record.mzxid {
                         attempt.client.cleaner.repair("remove the record of a hand-over", at: attempt.path) {
                             client throws(ZooKeeperError) in
                             do throws(ZooKeeperError) {
-                                try await client.delete(dated, version: date.version)
+                                try await client.delete(recordPath, version: record.version)
                             } catch let error where error.code == .noNode || error.code == .badVersion {
-                                // Somebody has cleared it, or a later term has dated it anew.
+                                // Somebody has cleared it, or a later term has recordPath it anew.
                             }
                         }
                     }
                 }
-                if try await attempt.isWindowOpen() { return .first(current) }
+                if try await attempt.isWindowOpen() { return current }
                 isCertain = false
             } catch {
                 if error.code == .noNode {
-                    // Without the date there is nothing to be above.
-                    guard error.path == dated else { return .lost }
+                    // Without the record there is nothing to be above.
+                    guard error.path == recordPath else { return nil }
                     continue
                 }
                 isCertain = false

@@ -128,7 +128,8 @@ public struct MasterElection: Sendable {
     ) async throws(ZooKeeperError) -> Hold? {
         if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "election") }
         return try await contenders.acquire(
-            .latch, patience: patience, deadline: deadline, report: report, as: "election")
+            .latch, patience: patience, deadline: deadline, report: report, as: "election",
+            using: ElectionContender.self)
     }
 
     // MARK: - Looking on

@@ -39,12 +39,9 @@ public struct DistributedLock: Sendable {
         case firstCome
     }
 
-    private enum Form: Sendable {
-        case fair(Contenders)
-        case firstCome(FirstComeLock)
-    }
-
-    private let form: Form
+    private let queue: Contenders
+    /// The implementation of the first-come order, or `nil` for a fair lock.
+    private let firstCome: FirstComeLock?
     private let isReentrant: Bool
     private let lockDelay: Duration?
 
@@ -65,11 +62,8 @@ public struct DistributedLock: Sendable {
     ) {
         self.isReentrant = isReentrant
         self.lockDelay = lockDelay
-        form =
-            switch order {
-            case .fair: .fair(Contenders(client, at: path, identity: identity, acl: acl))
-            case .firstCome: .firstCome(FirstComeLock(client, at: path, identity: identity, acl: acl))
-            }
+        queue = Contenders(client, at: path, identity: order == .fair ? identity : "", acl: acl)
+        firstCome = order == .fair ? nil : FirstComeLock(client, at: path, identity: identity, acl: acl)
     }
 
     // MARK: - Scoped
@@ -151,12 +145,9 @@ public struct DistributedLock: Sendable {
     public func contenders(
         limit: Int = Contenders.defaultListLimit
     ) async throws(ZooKeeperError) -> [Contender] {
-        switch form {
-        case .fair(let contenders): return try await contenders.list(limit: limit)
-        case .firstCome(let firstCome):
-            guard limit > 0, let holder = try await firstCome.holder() else { return [] }
-            return [holder]
-        }
+        guard let firstCome else { return try await queue.list(limit: limit) }
+        guard limit > 0, let holder = try await firstCome.holder() else { return [] }
+        return [holder]
     }
 
     /// Asks a holder to give up; see ``Contenders/requestRevocation(of:)``.
@@ -184,18 +175,15 @@ public struct DistributedLock: Sendable {
     private func hold(
         patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
-        if let lockDelay, order == .firstCome || !(.zero...HoldMarker.delayLimit).contains(lockDelay) {
+        if let lockDelay, firstCome != nil || !(.zero...HoldMarker.delayLimit).contains(lockDelay) {
             throw ZooKeeperError(
                 .badArguments, path: path,
                 message: "a lock delay needs a fair lock, and must be at most \(HoldMarker.delayLimit)"
             )
         }
-        return switch form {
-        case .fair(let contenders):
-            try await contenders.acquire(
-                .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock")
-        case .firstCome(let firstCome): try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock")
-        }
+        if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock") }
+        return try await queue.acquire(
+            .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock")
     }
 
     /// The scope around this one whose hold it may share.
@@ -209,24 +197,7 @@ public struct DistributedLock: Sendable {
         return try await hold.scope(isNested: true) { try await body(LockGrant(hold, isNested: true)) }
     }
 
-    private var order: Order {
-        switch form {
-        case .fair: .fair
-        case .firstCome: .firstCome
-        }
-    }
+    var sessions: any SessionSource { queue.sessions }
 
-    var sessions: any SessionSource {
-        switch form {
-        case .fair(let contenders): contenders.sessions
-        case .firstCome(let firstCome): firstCome.sessions
-        }
-    }
-
-    private var path: String {
-        switch form {
-        case .fair(let contenders): contenders.path
-        case .firstCome(let firstCome): firstCome.path
-        }
-    }
+    private var path: String { queue.path }
 }

@@ -57,8 +57,8 @@ final class MultiLockContender {
                             for path in mixed { try await FirstComeLock.refuseHolder(at: path, with: client) }
                             guard try await attempt.isWindowOpen() else { continue }
                             switch try await pass(orphans, own) {
-                            case .over: return (heldNodes(own), czxid)
-                            case .running:
+                            case .first: return (heldNodes(own), czxid)
+                            case .busy:
                                 try await leave(own)
                                 return nil
                             case .lost: try beginAnew()
@@ -181,12 +181,12 @@ final class MultiLockContender {
 
     private func pass(
         _ orphans: [LockDelay.Orphan], _ own: [ContenderName]
-    ) async throws(ZooKeeperError) -> LockDelay.Outcome {
-        if orphans.isEmpty { return .over }
+    ) async throws(ZooKeeperError) -> QueueContender.Outcome {
+        if orphans.isEmpty { return .first }
         return try await LockDelay(attempt: attempt, own: own.indices.map { node(own[$0], $0) }).pass(orphans)
     }
 
-    // MARK: - QueueContender
+    // MARK: - Queueing
 
     private func queue() async throws(ZooKeeperError) {
         standing = .unknown
@@ -210,7 +210,7 @@ final class MultiLockContender {
             if let name = ContenderName(NodeName(ofNodeAt: path).text) { own.append(name) }
         }
         guard own.count == members.count else { throw ZooKeeperError(.protocolViolation, path: members[0].path) }
-        for (member, name) in zip(members, own) where !(0...ContenderName.lastSequence).contains(name.sequence) {
+        for (member, name) in zip(members, own) where !name.isInRange {
             throw ZooKeeperError(
                 .sequenceExhausted, path: member.path, message: "the sequence numbers of the queue are used up")
         }
@@ -251,7 +251,7 @@ final class MultiLockContender {
         if let farthest = positions.max(by: { $0.ahead < $1.ahead }) { report.tell(farthest) }
     }
 
-    // MARK: - Departure
+    // MARK: - Leaving
 
     /// Some of the nodes have gone while the session lives: gives the others up and queues again, under a new id.
     private func beginAnew() throws(ZooKeeperError) {
@@ -285,11 +285,7 @@ final class MultiLockContender {
         case .nothing: break
         case .queued(let own): for (place, name) in own.enumerated() { attempt.remove(node(name, place)) }
         case .unknown:
-            for member in members {
-                attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in
-                    try await client.sweep(below: member.path, after: id)
-                }
-            }
+            for member in members { attempt.removeNodes(of: id, below: member.path) }
         }
     }
 }

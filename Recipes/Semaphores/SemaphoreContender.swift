@@ -54,9 +54,7 @@ final class SemaphoreContender {
         self.permits = permits
         id = AttemptID(drawnBy: attempt.client).marked
         leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
-        let role = LocalLine.Role(isShared: false, hasSharedName: false)
-        watcher = PredecessorWatcher(
-            attempt, at: plan.locks, trusting: .init(role, hasReport: report != nil, attempt))
+        watcher = PredecessorWatcher(attempt, at: plan.locks, as: .lock, isShared: false, report: report)
     }
 
     private var client: ZooKeeperClient { attempt.client }
@@ -115,10 +113,10 @@ final class SemaphoreContender {
         while true {
             var pipeline = Pipeline(client)
             let questions: SemaphoreState.Questions
-            if let asked = asked.take(), watcher.hasAsked {
+            if let asked = asked.take(), watcher.hasPendingListing {
                 questions = asked
             } else {
-                if first == nil, !watcher.hasAsked { watcher.ask(in: &pipeline) }
+                if first == nil, !watcher.hasPendingListing { watcher.requestListing(in: &pipeline) }
                 questions = SemaphoreState.Questions(plan, in: &pipeline)
                 await pipeline.send()
             }
@@ -130,7 +128,7 @@ final class SemaphoreContender {
 
     private func queueNames() async throws(ZooKeeperError) -> [String] {
         do {
-            return try await watcher.names()
+            return try await watcher.list()
         } catch let error where error.code == .noNode {
             return []
         }
@@ -161,13 +159,13 @@ final class SemaphoreContender {
         }
     }
 
-    // MARK: - QueueContender and taking
+    // MARK: - Queueing and taking
 
     private func queue() async throws(ZooKeeperError) {
         standing = .unknown
         let made: CreatedNode
         do throws(ZooKeeperError) {
-            made = try await watcher.enter(plan.queueNode(of: id), plan.identity) {
+            made = try await watcher.create(plan.queueNode(of: id), plan.identity) {
                 asked = SemaphoreState.Questions(plan, in: &$0)
             }
         } catch {
@@ -175,18 +173,18 @@ final class SemaphoreContender {
             throw error
         }
         // Those of a create that has missed its parent: leases count only if they were read behind the queue.
-        if !watcher.hasAsked { asked = nil }
+        if !watcher.hasPendingListing { asked = nil }
         guard let name = ContenderName(NodeName(ofNodeAt: made.path).text) else {
             throw ZooKeeperError(.protocolViolation, path: made.path)
         }
         try accept(name, made.stat)
-        if case .queued = standing, !watcher.hasAsked { try await wait(name, behind: nil) }
+        if case .queued = standing, !watcher.hasPendingListing { try await wait(name, behind: nil) }
     }
 
     /// Takes a node in the queue as ours if this session owns it (S6).
     private func accept(_ name: ContenderName, _ stat: Stat?) throws(ZooKeeperError) {
         guard stat?.ephemeralOwner == client.sessionID else { return try beginAnew() }
-        guard (0...ContenderName.lastSequence).contains(name.sequence) else {
+        guard name.isInRange else {
             throw ZooKeeperError(
                 .sequenceExhausted, path: plan.locks, message: "the sequence numbers of the queue are used up")
         }
@@ -198,8 +196,8 @@ final class SemaphoreContender {
     /// - Returns: `nil` if the servers have refused it, for a reason that a new look shows.
     private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
         let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
-        let notifier = watcher.granted(node(own), isFirst: true)
-        let receipt = hasBeenRefused ? [] : notifier.receipt(isLate: false)
+        let notifier = watcher.shortcuts?.granted(node(own), isFirst: true)
+        let receipt = hasBeenRefused ? [] : notifier?.receipt(isLate: false) ?? []
         var operations = receipt + [.delete(node(own))]
         operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
         // Tells the facts of the first lease, which the create in a transaction does not.
@@ -216,7 +214,7 @@ final class SemaphoreContender {
             await pipeline.send()
             for case .dataSet(let stat) in try await taking.value() {
                 leaseParents.found()
-                notifier.waiter?.leave(.deleted)
+                notifier?.waiter?.leave(.deleted)
                 return Leases(paths: leases, czxid: stat.czxid)
             }
         } catch {
@@ -261,10 +259,8 @@ final class SemaphoreContender {
     /// Waits until the one in the way has gone, or something has happened to the own node.
     private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
         // A look that fails is left out.
-        let news = try await watcher.wait(own, behind: other, every: report?.interval) {
-            _ = try? await look(from: own)
-        }
-        if news == .free { standing = .first(own) }
+        let isFirst = try await watcher.wait(own, behind: other) { _ = try? await look(from: own) }
+        if isFirst { standing = .first(own) }
     }
 
     /// Waits until leases are given back or the limit is raised.
@@ -287,11 +283,11 @@ final class SemaphoreContender {
 
     /// Waits until a watch fires; the own node is watched too.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
-        guard try await watcher.watch(node(own)) else { return standing = .queued(own) }
+        guard try await watcher.watchOwnNode(node(own)) else { return standing = .queued(own) }
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await look(from: own) }
     }
 
-    // MARK: - Departure
+    // MARK: - Leaving
 
     /// The own node has gone while the session lives: queues again, under a new id.
     private func beginAnew() throws(ZooKeeperError) {
@@ -317,11 +313,7 @@ final class SemaphoreContender {
         case .nothing, .left: break
         case .queued(let own), .first(let own): watcher.abandon(node(own))
         case .unknown:
-            for parent in [plan.locks, plan.leases] {
-                attempt.client.cleaner.start { [id] client throws(ZooKeeperError) in
-                    try await client.sweep(below: parent, after: id)
-                }
-            }
+            for parent in [plan.locks, plan.leases] { attempt.removeNodes(of: id, below: parent) }
         }
     }
 }

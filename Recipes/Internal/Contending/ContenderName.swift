@@ -1,3 +1,4 @@
+import ConclaveCore
 import RecipeLayouts
 
 /// The name of a node that contends for something, taken apart.
@@ -37,6 +38,15 @@ package struct ContenderName: Hashable, Sendable {
     ///
     /// Beyond the end a newcomer's number would be negative and sort before the holder's.
     package static let lastSequence = SequentialName.lastNumber
+
+    /// Whether an attempt may use a node with this sequence number.
+    var isInRange: Bool { (0...Self.lastSequence).contains(sequence) }
+
+    /// Returns the error for a recipe at `path` whose sequence numbers are used up.
+    static func exhausted(at path: String) -> ZooKeeperError {
+        let message = "the parent has given out sequence numbers up to \(lastSequence); use a fresh path"
+        return ZooKeeperError(.sequenceExhausted, path: path, message: message)
+    }
 
     /// A number that is not negative, as servers append it.
     static func digits(of sequence: Int32) -> String {
@@ -100,4 +110,7 @@ package enum ContenderKind: Sendable {
     }
 
     package var isShared: Bool { self == .read }
+
+    /// Returns the id to use in the node's name. A candidate's id is marked, to tell it from Curator's candidates.
+    func nodeID(from id: AttemptID) -> AttemptID { self == .latch ? id.marked : id }
 }

@@ -1,6 +1,5 @@
 public import ConclaveClient
 public import ConclaveCore
-import Synchronization
 
 /// The clients that compete for one thing with sequential nodes below one path. All lock-like recipes are built on it.
 ///
@@ -40,13 +39,7 @@ public struct Contenders: Sendable {
     }
 
     private func list(_ limit: Int, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [Contender] {
-        let children: [String]
-        do {
-            children = try await client.children(of: path).names
-        } catch let error where error.code == .noNode {
-            return []
-        }
-        let names = children.compactMap(ContenderName.init).sorted()
+        let names = try await client.childrenIfPresent(of: path).compactMap(ContenderName.init).sorted()
         var contenders: [Contender] = []
         var onlySharedBefore = true
         var firstSequence: Int32?
@@ -93,34 +86,4 @@ public struct Contenders: Sendable {
     }
 
     func node(_ name: String) -> String { NodePath.text(of: name, below: path) }
-}
-
-extension Contenders {
-    /// Competes until it holds; `nil` only if `patience` is `.once` and somebody was in the way.
-    ///
-    /// Round trips: one without competition; one more to set watches with it.
-    ///
-    /// - Parameters:
-    ///   - isShared: whether others that are shared do not exclude it; else what the kind says.
-    ///   - recipe: what instruments call it; `nil` if they are not to hear of it.
-    ///   - delay: how long the next one has to wait if this hold ends without a release.
-    func acquire(
-        _ kind: ContenderKind, isShared: Bool? = nil, patience: AttemptPatience, deadline: Deadline,
-        delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?
-    ) async throws(ZooKeeperError) -> Hold? {
-        let isShared = isShared ?? kind.isShared
-        return try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
-            let queue = QueueContender(
-                attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
-            guard let own = try await queue.run() else { return nil }
-            let path = node(own.name.text)
-            let hold = Hold(
-                client: attempt.client, parent: self.path, path: path, token: FencingToken(own.czxid),
-                isShared: isShared, removal: .byName, marker: queue.marker, recipeTrace: attempt.recipeTrace,
-                notifier: queue.granted(own))
-            hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
-            return hold
-        }
-    }
 }

@@ -15,14 +15,6 @@ struct LockDelay {
         let delayMilliseconds: Int64
     }
 
-    enum Outcome {
-        case over
-        /// A try does not wait for it.
-        case running
-        /// The own node has gone.
-        case lost
-    }
-
     let attempt: Attempt
     /// The own nodes, all made by one transaction.
     let own: [String]
@@ -39,7 +31,7 @@ struct LockDelay {
     }
 
     /// Waits for what lost holds have left behind, and leaves the marker. Without a hold nothing of that stays.
-    func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> Outcome {
+    func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> QueueContender.Outcome {
         do throws(ZooKeeperError) {
             let outcome = try await outcome(orphans)
             if case .lost = outcome, let marker { attempt.removePersistent(marker) }
@@ -50,7 +42,7 @@ struct LockDelay {
         }
     }
 
-    private func outcome(_ orphans: [Orphan]) async throws(ZooKeeperError) -> Outcome {
+    private func outcome(_ orphans: [Orphan]) async throws(ZooKeeperError) -> QueueContender.Outcome {
         var (left, areOver, isMarked) = (orphans, false, false)
         while true {
             do throws(ZooKeeperError) {
@@ -58,7 +50,7 @@ struct LockDelay {
                     guard let rest = try await rest(of: &left) else { return .lost }
                     if rest > .zero {
                         // It has dated the finding.
-                        if attempt.isTry { return .running }
+                        if attempt.isTry { return .busy }
                         guard try await attempt.watchExists(own[0]) != nil else { return .lost }
                         guard try await attempt.wait(upTo: rest) == nil else { continue }
                         areOver = true
@@ -73,7 +65,7 @@ struct LockDelay {
                     try await client.transaction(operations)
                     (left, isMarked) = ([], true)
                 }
-                if try await attempt.isWindowOpen() { return .over }
+                if try await attempt.isWindowOpen() { return .first }
             } catch {
                 switch error.code {
                 case .noNode:

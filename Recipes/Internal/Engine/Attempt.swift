@@ -269,6 +269,11 @@ final class Attempt {
     func remove(_ path: String) {
         client.cleaner.start { client throws(ZooKeeperError) in try await client.deleteIfPresent(path) }
     }
+
+    /// Deletes in the background every child of `parent` that has `id` in its name.
+    func removeNodes(of id: AttemptID, below parent: String) {
+        client.cleaner.start { client throws(ZooKeeperError) in try await client.sweep(below: parent, after: id) }
+    }
 }
 
 /// How long an attempt to hold something waits.

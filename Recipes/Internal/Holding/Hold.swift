@@ -14,15 +14,6 @@ package final class Hold: Sendable {
         case lost(HoldLoss)
     }
 
-    /// What is going on that may take the own node away without that being a loss.
-    private enum Replacement: UInt8, AtomicRepresentable {
-        case none
-        /// Another client may take its place.
-        case handOver
-        /// Another node of this client may.
-        case modeChange
-    }
-
     let client: ZooKeeperClient
     /// The nodes that stand for the hold: it lasts while all of them exist.
     package let nodes: [HeldNode]
@@ -37,15 +28,12 @@ package final class Hold: Sendable {
     let recipeTrace: RecipeTrace?
     private let start: Instant
     let ending = OneShot<Ending>()
-    private let monitors = HoldMonitors()
+    let monitors = HoldMonitors()
     let scopes: HoldScopes
     /// Whether a shared hold has become an exclusive one.
     private let isUpgraded = Atomic(false)
-    private let replacement = Atomic(Replacement.none)
-    /// Whether an ``Announcement`` may have deleted the node and created it again.
-    private let mayBeRecreated = Atomic(false)
-    /// The hold that has taken its place in a scope.
-    private let successor = Mutex<Hold?>(nil)
+    /// Tracks a deliberate replacement of the node by another, which never happens to an exclusive lock.
+    let replacement = NodeReplacement()
     /// Only the first try tells anything by finding no node: a later one may follow its success.
     private let hasTriedRemoval = Atomic(false)
     /// Whether the release has found that somebody had removed a node before.
@@ -128,16 +116,6 @@ package final class Hold: Sendable {
         return wasFoundRemoved.load(ordering: .acquiring) ? .nodeRemoved : nil
     }
 
-    /// The hold that has taken its place in a scope, or this one.
-    var latest: Hold { successor.withLock { $0 } ?? self }
-
-    /// Waits for the end; `nil` stands for a release. A change of the mode in a scope is no end.
-    func waitForLoss() async throws(CancellationError) -> HoldLoss? {
-        _ = try await ending.wait()
-        let latest = latest
-        return latest === self ? loss : try await latest.waitForLoss()
-    }
-
     // MARK: - Beginning
 
     /// Starts to look out for the end. Detached, so that nothing of the caller's task reaches the look-out.
@@ -145,17 +123,15 @@ package final class Hold: Sendable {
         recipeTrace?.record(.granted, since: recipeTrace?.start, token: token, to: client)
         HoldRegistry.shared.insert(self)
         monitors.observeWindow(of: client) { [self] end in
-            startMonitor { [self] in
-                switch end {
-                case .lapsed: lose(.windowLapsed)
-                case .sessionOver: lose(.sessionOver)
-                }
-            }
+            startMonitor { [self] in lose(end == .lapsed ? .windowLapsed : .sessionOver) }
         }
-        for node in nodes.dropFirst() { startMonitor { [self] in await watchOwnNode(node.path, nil) } }
-        guard let ownWatch else { return startMonitor { [self] in await watchOwnNode(path, nil) } }
+        for node in nodes.dropFirst() { monitorNode(node.path) }
+        guard let ownWatch else { return monitorNode(path) }
         monitors.observe(ownWatch) { [self] watch in startMonitor { [self] in await watchOwnNode(path, watch) } }
     }
+
+    /// Starts a task that reports the hold as lost when the node at `path` is deleted.
+    func monitorNode(_ path: String) { startMonitor { [self] in await watchOwnNode(path, nil) } }
 
     private func startMonitor(_ work: @escaping @Sendable () async -> Void) {
         if isLive { monitors.start(on: client.runtime, work) }
@@ -167,7 +143,7 @@ package final class Hold: Sendable {
         if watch == nil, (try? await client.runtime.sleep(for: Self.unwatchedTime)) == nil { return }
         while isLive {
             do throws(ZooKeeperError) {
-                if let watch, try await watch.fired().kind == .deleted, !mayBeRecreated.load(ordering: .acquiring) {
+                if let watch, try await watch.fired().kind == .deleted, !replacement.mayRecreateNode {
                     return nodeIsGone()
                 }
                 guard isLive else { return }
@@ -183,14 +159,11 @@ package final class Hold: Sendable {
         }
     }
 
-    /// From now on, the deletion of the node is a loss only if no node of the same name has taken its place.
-    func expectRecreation() { mayBeRecreated.store(true, ordering: .releasing) }
-
     // MARK: - Ending
 
     /// - Parameter isRemoving: whether ``remove(_:)`` follows.
     /// - Returns: `false` if it had ended before.
-    private func finish(_ how: Ending, isRemoving: Bool = false) -> Bool {
+    func finish(_ how: Ending, isRemoving: Bool = false) -> Bool {
         guard ending.fire(how) else { return false }
         HoldRegistry.shared.remove(self)
         defer { if !isRemoving { notifier?.waiter?.leave(.unknown) } }
@@ -205,13 +178,8 @@ package final class Hold: Sendable {
 
     /// Ends it as lost, unless it has ended already.
     func lose(_ loss: HoldLoss) {
-        switch loss == .nodeRemoved ? replacement.load(ordering: .acquiring) : .none {
-        case .none: guard finish(.lost(loss)) else { return }
-        // Overtaken by whom it is just handing over to: that is no loss.
-        case .handOver: guard finish(.released) else { return }
-        // The answer to the change tells.
-        case .modeChange: return
-        }
+        if loss == .nodeRemoved, handleRemovalByReplacement() { return }
+        guard finish(.lost(loss)) else { return }
         monitors.stop()
         // The session may live on: without this its nodes would stand in everybody's way.
         if loss == .windowLapsed || loss == .nodeRemoved && nodes.count > 1 { discardNodes() }
@@ -234,7 +202,7 @@ package final class Hold: Sendable {
         guard !Task.isCancelled, !client.lacksConnection else {
             return await client.wait(for: removeInBackground())
         }
-        let sent = await sendExit()
+        let sent = await sendNotifyingDelete()
         if await sent?.succeeds() == true { return notifier?.waiter?.leave(.deleted) ?? () }
         do {
             // Only the answer to this request tells of a removal: a cancellation must not drop it.
@@ -288,82 +256,13 @@ package final class Hold: Sendable {
         removeInBackground()
     }
 
-    private func nodeIsGone() {
-        if replacement.load(ordering: .acquiring) == .none { lose(.nodeRemoved) }
-    }
-
-    /// Runs something after which another client may stand in the place of the own node; `true` if it does: then the hold
-    /// has been given up. Else, and if the body throws, the hold goes on.
-    func handOver(_ body: () async throws(ZooKeeperError) -> Bool) async throws(ZooKeeperError) {
-        replacement.store(.handOver, ordering: .releasing)
-        do {
-            guard try await body() else { return lookAgain() }
-        } catch {
-            lookAgain()
-            throw error
-        }
-        guard finish(.released) else { return }
-        monitors.stop()
-    }
-
-    /// Puts another node in the place of the own one, in one transaction. The hold is given up, and its scopes go on under the
-    /// one that is returned.
-    ///
-    /// If the servers refuse, the hold goes on. If the outcome is unknown it ends, for either node may stand: for its scopes as
-    /// a loss.
-    func change(to node: HeldNode, by create: WriteOperation) async throws(ZooKeeperError) -> Hold {
-        if Task.isCancelled { throw ZooKeeperError(.cancelled, path: parent) }
-        guard
-            replacement.compareExchange(expected: .none, desired: .modeChange, ordering: .acquiringAndReleasing)
-                .exchanged
-        else { throw ZooKeeperError(.badArguments, path: path, message: "the hold is changing its mode already") }
-        let discard: @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void = {
-            client throws(ZooKeeperError) in
-            try await client.deleteIfPresent(node.path)
-        }
-        do {
-            _ = try await guarded([create, .delete(path, version: nil)])
-        } catch {
-            lookAgain()
-            if error.code == .holdLost { lose(.nodeRemoved) }
-            guard error.isOutcomeUnknown else { throw error.code == .holdLost ? lostError() : error }
-            if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { monitors.stop() }
-            // The old one first: then the transaction has been performed, or never will be.
-            client.cleaner.start { [path] client throws(ZooKeeperError) in
-                try await client.deleteIfPresent(path)
-                try await discard(client)
-            }
-            throw error
-        }
-        let new = Hold(
-            client: client, nodes: [node], token: token, removal: .byName, recipeTrace: recipeTrace,
-            scopes: scopes.isEntered ? scopes : HoldScopes())
-        // Under the lock: whoever sees this one ended finds the next.
-        let isReplaced = successor.withLock { successor in
-            guard finish(.released) else { return false }
-            if new.scopes === scopes { successor = new }
-            return true
-        }
-        guard isReplaced else {
-            client.cleaner.start(discard)
-            throw lostError()
-        }
-        monitors.stop()
-        new.begin(ownWatch: nil)
-        return new
-    }
-
-    /// The look-out may have kept silent about a removal.
-    private func lookAgain() {
-        replacement.store(.none, ordering: .releasing)
-        startMonitor { [self] in await watchOwnNode(path, nil) }
-    }
+    private func nodeIsGone() { if !replacement.isInProgress { lose(.nodeRemoved) } }
 
     /// Sends the first try of a removal, if the hold stands in a queue.
-    private func sendExit() async -> Pending<[OperationResult]>? {
+    private func sendNotifyingDelete() async -> Pending<[OperationResult]>? {
         guard let notifier, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
         // A receipt would let the next candidate skip the listing, which tells it to raise its term.
-        guard !mayBeRecreated.load(ordering: .acquiring) else { return nil }
+        guard !replacement.mayRecreateNode else { return nil }
         // With a dependent the next holder of this session waits for the answer: nothing is to pass the check behind it.
         return await notifier.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,
@@ -373,7 +272,7 @@ package final class Hold: Sendable {
     /// As a release does.
     @Sendable
     private func remove(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
-        try await remove(after: await sendExit())
+        try await remove(after: await sendNotifyingDelete())
     }
 
     private func remove(after sent: Pending<[OperationResult]>?) async throws(ZooKeeperError) {
@@ -381,7 +280,7 @@ package final class Hold: Sendable {
         defer { notifier?.waiter?.leave(.unknown) }
         func noteRemoval() {
             // During a replacement the transaction may have been faster.
-            guard isFirst, replacement.load(ordering: .acquiring) == .none else { return }
+            guard isFirst, !replacement.isInProgress else { return }
             wasFoundRemoved.store(true, ordering: .releasing)
         }
         do throws(ZooKeeperError) {

@@ -8,7 +8,7 @@ final class LocalWaiter: Sendable {
     final class SharedLine: Sendable {
         fileprivate struct State {
             var line = LocalLine()
-            var registrations: [LocalLine.WaiterID: Registration] = [:]
+            var waiters: [LocalLine.WaiterID: Registration] = [:]
             var lastID: LocalLine.WaiterID = 0
         }
 
@@ -58,6 +58,8 @@ final class LocalWaiter: Sendable {
     private let shared: SharedLine
     private let id: LocalLine.WaiterID
     private let hasLeft = Atomic(false)
+    /// The number of the connection on which this waiter last checked its place, by a listing or in the line.
+    private let checkedOn = Atomic<UInt32>(0)
 
     /// Takes the last id.
     ///
@@ -73,7 +75,7 @@ final class LocalWaiter: Sendable {
         id = shared.state.withLock { state in
             state.lastID += 1
             let id = state.lastID
-            state.registrations[id] = Registration(wake: wake)
+            state.waiters[id] = Registration(wake: wake)
             state.line.entered(id, as: role)
             submit()
             return id
@@ -82,8 +84,27 @@ final class LocalWaiter: Sendable {
 
     deinit { leave(.unknown) }
 
-    var turn: LocalLine.Turn {
-        change { line, registrations in line.turn(of: id) { registrations[$0]?.isWatched ?? false } }
+    /// Waits while an earlier waiter of this session blocks this waiter, whose node is at `path`.
+    ///
+    /// - Returns: `true` if the waiter may hold, `false` if its node has changed and it must list again, and `nil` if
+    ///   the line cannot decide. In the last case `predecessor` is the node to watch, if one is known.
+    func wait(
+        at path: String, behind predecessor: inout ContenderName?, _ watcher: PredecessorWatcher, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Bool? {
+        while true {
+            checkedOn.store(client.connectionNumber, ordering: .relaxed)
+            let turn = change { line, waiters in line.turn(of: id) { waiters[$0]?.isWatched ?? false } }
+            if case .behind(let other) = turn { predecessor = predecessor ?? other }
+            guard turn == .free || turn == .behindLocalWaiter else { return nil }
+            predecessor = nil
+            if watcher.isWatching(path) {
+                if turn == .free { return true }
+                _ = try await attempt.wait()
+                guard watcher.isWatching(path) else { return false }
+            } else {
+                guard try await watcher.watchOwnNode(path, .soon) else { return false }
+            }
+        }
     }
 
     /// See ``LocalLine/owesReceipt(_:)``.
@@ -96,37 +117,39 @@ final class LocalWaiter: Sendable {
     /// Keeps the watch on the own node.
     func watched(by watch: Watch) {
         // The one before is dropped outside of the lock.
-        _ = change { _, registrations in
-            defer { registrations[id]?.watch = watch }
-            return registrations[id]?.watch
+        _ = change { _, waiters in
+            defer { waiters[id]?.watch = watch }
+            return waiters[id]?.watch
         }
     }
 
     func listed(_ names: [String], areAll: Bool, on connection: UInt32) {
+        checkedOn.store(connection, ordering: .relaxed)
         // Who is alone learns all that from its own look at the names.
         guard shared.count > 1 else { return }
         let sorted = names.compactMap(ContenderName.init).sorted()
         change { line, _ in line.listed(sorted, areAll: areAll && sorted.count == names.count, on: connection) }
     }
 
-    func granted(asFirstOn connection: UInt32?) {
-        change { line, registrations in line.granted(id, asFirstOn: connection).flatMap { registrations[$0] } }?.wake()
+    func granted(isFirst: Bool) {
+        let connection = isFirst ? checkedOn.load(ordering: .relaxed) : nil
+        change { line, waiters in line.granted(id, asFirstOn: connection).flatMap { waiters[$0] } }?.wake()
     }
 
     /// Only the first call counts, except that `.sent` is followed by the outcome of the delete.
     func leave(_ how: LocalLine.Departure) {
         guard !hasLeft.logicalOr(how != .sent, ordering: .relaxed).oldValue else { return }
-        let registrations = change { line, registrations in
-            let own = registrations.removeValue(forKey: id)
-            return (own, next: line.left(id, how, isWatched: own?.isWatched ?? false).flatMap { registrations[$0] })
+        let waiters = change { line, waiters in
+            let own = waiters.removeValue(forKey: id)
+            return (own, next: line.left(id, how, isWatched: own?.isWatched ?? false).flatMap { waiters[$0] })
         }
-        registrations.next?.wake()
+        waiters.next?.wake()
     }
 
     private func change<R: Sendable>(_ body: (inout LocalLine, inout [LocalLine.WaiterID: Registration]) -> R) -> R {
         shared.state.withLock { state in
             state.line.connected(by: client.connectionNumber)
-            return body(&state.line, &state.registrations)
+            return body(&state.line, &state.waiters)
         }
     }
 }

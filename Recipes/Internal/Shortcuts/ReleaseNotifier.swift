@@ -19,18 +19,14 @@ struct ReleaseNotifier: Sendable {
     /// Whether nobody is before it, and its token is below those of all behind it.
     let isFirst: Bool
     /// Whether it has seen other contenders.
-    let hasMetOthers: Bool
-
-    /// The path of the receipt for a node. Its name ends in letters, and so would not contend.
-    static func receipt(of node: String) -> String { node + "-released" }
+    let isContended: Bool
 
     /// What goes in front of the delete, if a receipt is worth its two operations.
     ///
     /// - Parameter isLate: whether others have had time to come unseen.
     func receipt(isLate: Bool) -> [WriteOperation] {
-        guard hasMetOthers || isLate, waiter?.owesReceipt ?? isFirst else { return [] }
-        let receipt = Self.receipt(of: path)
-        return [.create(receipt, [], mode: .ephemeral, acl: acl), .delete(receipt)]
+        guard isContended || isLate, waiter?.owesReceipt ?? isFirst else { return [] }
+        return Receipts.operations(for: path, acl: acl)
     }
 
     /// Sends the delete. The caller tells the waiter what comes of it.
@@ -45,7 +41,7 @@ struct ReleaseNotifier: Sendable {
         let operations = receipt + [.delete(path)] + (marker.map { [.delete($0)] } ?? [])
         var pipeline = Pipeline(client)
         let answer = operations.count == 1 ? pipeline.delete(path) : pipeline.transaction(operations)
-        let isPassedOn = waiter != nil && hasMetOthers && receipt.isEmpty && isQuiet
+        let isPassedOn = waiter != nil && isContended && receipt.isEmpty && isQuiet
         await pipeline.sendRegardless(isPassedOn ? .soon : .now)
         // The servers may refuse a receipt, and with it the delete.
         if !receipt.isEmpty || answer.hasFailed {

@@ -16,6 +16,8 @@ package struct RecipeClient: SimulatedClient {
         var serviceVariant: UInt64?
         /// Clients repeat writes that their servers refuse; see `ReplicaServer.Setup.refusesWrites`.
         package var hasRefusals = false
+        /// Locks, elections and semaphores run without receipts, the local line and short listings.
+        package var hasPlainLocks = false
 
         package init(
             families: [RecipeFamily] = RecipeFamily.mixed, planted: RecipeBug? = nil, scenario: Scenario? = nil
@@ -44,6 +46,7 @@ package struct RecipeClient: SimulatedClient {
         }
         var scenario = setup.scenario ?? service ?? Scenario(world.options, families: setup.families)
         if setup.hasRefusals { scenario.addRefusals() }
+        scenario.hasPlainLocks = setup.hasPlainLocks
         let program = Program(scenario, planted: setup.planted, process: world.process, servers: world.serverCount)
         lifeline = Lifeline(program)
         program.enter(&world) { program.begin() }

@@ -38,6 +38,13 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
         return RecipeSweep(profile, servers: servers, clients: clients) { shortened(options($0), to: 2_500) }
     }
 
+    /// Returns this sweep with the shortcuts of locks switched off, or on if `arePlain` is `false`.
+    package func withPlainLocks(_ arePlain: Bool = true) -> RecipeSweep {
+        var clients = clientSetup
+        clients.hasPlainLocks = arePlain
+        return RecipeSweep(profile, servers: serverSetup, clients: clients, options: options)
+    }
+
     package static func shortened(_ options: SimulationOptions, to milliseconds: Int64 = 5_000) -> SimulationOptions {
         var options = options
         options.safetyMilliseconds = milliseconds

@@ -27,6 +27,8 @@ package struct Scenario: Sendable {
     var closesPerMille: Int64
     /// Clients repeat a write that their servers refuse without asking the leader.
     var hasRefusals = false
+    /// Locks, elections and semaphores run without receipts, the local line and short listings.
+    var hasPlainLocks = false
 
     /// `nil` unless it is the run of a service; what follows is set only there.
     var situation: Situation?

@@ -26,6 +26,8 @@ struct SimulateArguments {
     var clientsMove = false
     /// Servers refuse and throttle writes by themselves.
     var hasRefusals = false
+    /// Locks, elections and semaphores run without receipts, the local line and short listings.
+    var hasPlainLocks = false
     /// The ensemble grows and shrinks.
     var resizes = false
     /// Disks are damaged and replaced.
@@ -64,6 +66,8 @@ struct SimulateArguments {
         if isServices, recipes == nil { recipes = RecipeFamily.mixed }
         hasRefusals = given.has(SimulateOption.refusals)
         if hasRefusals, recipes == nil { recipes = RecipeBug.countsRefusals.families }
+        hasPlainLocks = given.has(SimulateOption.plainLocks)
+        if hasPlainLocks, recipes == nil { recipes = RecipeFamily.mixed }
         if let names = given.text(SimulateOption.profile) { profiles = try Self.profiles(names) }
         for text in given.texts(SimulateOption.explore) { explored += try Self.bounds(text) }
 
@@ -168,7 +172,7 @@ struct SimulateArguments {
             let sweep = clusters(profile)
             return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
         }
-        let sweep = clusters(profile, using: recipes)
+        let sweep = clusters(profile, using: recipes).withPlainLocks(hasPlainLocks)
         return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
     }
 
@@ -231,6 +235,7 @@ struct SimulateArguments {
         if let recipes { command += " --recipes \(Self.names(recipes))" }
         if isServices { command += " --services" }
         if hasRefusals { command += " --refusals" }
+        if hasPlainLocks { command += " --plain-locks" }
         if resizes { command += " --resize" }
         if damagesDisks { command += " --damage" }
         if clientsMove { command += " --moves" }

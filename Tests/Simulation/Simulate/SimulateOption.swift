@@ -38,6 +38,9 @@ enum SimulateOption {
     static let refusals = OptionSpecification(
         "--refusals", repeats: true,
         help: "clients use locks and elections at servers that refuse or throttle writes without their leader")
+    static let plainLocks = OptionSpecification(
+        "--plain-locks", repeats: true,
+        help: "clients use recipes whose locks run without receipts, the local line and short listings")
     static let resize = OptionSpecification(
         "--resize", repeats: true, help: "the ensemble grows from one voter to three and five, and shrinks to three")
     static let damage = OptionSpecification(
@@ -64,8 +67,7 @@ enum SimulateOption {
         usage: "[OPTIONS]",
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
-            resize,
-            damage, withOperator, specification, explore, seconds, planted,
+            plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
         ])
 
     static var help: String {

@@ -163,6 +163,7 @@ final class Program: @unchecked Sendable {
         believe()
         if scenario.isLasting, journal.session != .none { journal.replacedSessions += 1 }
         runtime = SimulatedRuntime(process, continuing: runtime.witness.continued, planted: planted)
+        runtime.usesLockShortcuts = !scenario.hasPlainLocks
         (believedUntil, isReleased, journal.lastLook) = (.start, false, nil)
         return runtime
     }

@@ -4,11 +4,12 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSimulator
 import ConclaveSystem
+import Recipes
 
 /// What a real client runs on in the simulator: the process's tasks, the run's clocks and chance, the simulated network.
 ///
 /// Confined like ``ClientProcess``.
-final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
+final class SimulatedRuntime: ClientRuntime, LockShortcutSwitch, @unchecked Sendable {
     /// The client's present connection, or the attempt to get it.
     private struct Line {
         let number: UInt32
@@ -16,6 +17,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     let process: ClientProcess
+    var usesLockShortcuts = true
     private(set) var witness: WireWitness
     /// The session, once it has begun and until it is over.
     private(set) var driver: SessionDriver?

@@ -10,6 +10,12 @@ import Testing
 
     /// One run without faults and without anybody who gives up.
     private static func run(_ family: RecipeFamily, clients: Int, actors: Int) throws -> Run {
+        try run(family, clients: clients, actors: actors, hasPlainLocks: false).run
+    }
+
+    private static func run(
+        _ family: RecipeFamily, clients: Int, actors: Int, hasPlainLocks: Bool
+    ) throws -> (run: Run, report: RunReport) {
         var options = SimulationOptions(seed: 5)
         options.clients = clients
         // A hold that waits longer for an answer than it watches nothing would cost a request more.
@@ -25,12 +31,12 @@ import Testing
         scenario.usesPerMille = 0
         scenario.handsOverPerMille = 0
         scenario.sessionMilliseconds = nil
-        var run = Run(
-            options, plan: .none, servers: .init(),
-            clients: .init(families: [family], scenario: scenario))
+        var setup = RecipeClient.Setup(families: [family], scenario: scenario)
+        setup.hasPlainLocks = hasPlainLocks
+        var run = Run(options, plan: .none, servers: .init(), clients: setup)
         let report = run.run()
         try #require(report.violation == nil)
-        return run
+        return (run, report)
     }
 
     /// The requests below the place of the recipe, without those that made it, or found that the server had removed it.
@@ -67,5 +73,18 @@ import Testing
         #expect(grants > 15)
         #expect(told <= grants * 2)
         #expect(told > grants / 2)
+    }
+
+    @Test("a contended lock uses all three shortcuts, and none when they are switched off", arguments: [false, true])
+    func shortcuts(areOff: Bool) throws {
+        let (run, report) = try Self.run(.lock, clients: 2, actors: 8, hasPlainLocks: areOff)
+        // The record has a short listing as an `exists` of the lock's parent.
+        let shortListings = run.clients.compactMap(\.self).flatMap(\.record.operations).count { operation in
+            if case .exists("/recipe/cost") = operation.request { true } else { false }
+        }
+        #expect(report.tallies["grants", default: 0] > 15)
+        #expect((report.tallies["grants by receipt", default: 0] == 0) == areOff)
+        #expect((report.tallies["grants before the delete", default: 0] == 0) == areOff)
+        #expect((shortListings == 0) == areOff)
     }
 }

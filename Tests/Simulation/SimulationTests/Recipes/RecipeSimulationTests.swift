@@ -25,6 +25,17 @@ import Testing
         #expect(fruits.contains { report.tallies[$0, default: 0] > 0 }, "\(report.tallies)")
     }
 
+    @Test(
+        "locks keep their promises without shortcuts",
+        arguments: [RecipeFamily.lock, .readWrite, .election, .semaphore])
+    func plainLocks(_ family: RecipeFamily) {
+        let sweep = RecipeSweep.recipes(.everything, families: [family], safetyMilliseconds: 1_500)
+        let report = sweep.withPlainLocks().run(1...2)
+        #expect(report.failures.isEmpty, "simulate --plain-locks --recipes \(family.rawValue) --profile everything")
+        #expect(report.tallies["grants", default: 0] > 0)
+        #expect(report.tallies["grants by receipt", default: 0] == 0)
+    }
+
     @Test("recipes go on with the next session of their client, and keep their promises")
     func sessions() throws {
         let profile = try #require(FaultProfile.named("absences"))

@@ -87,10 +87,8 @@ extension MasterElection {
                     guard let first = foreignNodes.without(names).compactMap(ContenderName.init).min() else {
                         do {
                             let (children, watch) = try await client.watchChildren(of: contenders.path)
-                            guard !foreignNodes.without(children.names).contains(where: { ContenderName($0) != nil })
-                            else {
-                                continue
-                            }
+                            let candidates = foreignNodes.without(children.names)
+                            if candidates.contains(where: { ContenderName($0) != nil }) { continue }
                             change = watch
                             return nil
                         } catch let error where error.code == .noNode {
@@ -117,11 +115,8 @@ extension MasterElection {
                 do {
                     let (node, watch) = try await following.client.watchData(at: path)
                     change = watch
-                    return Contender(
-                        identity: String(decoding: node.bytes, as: UTF8.self), position: 0, isShared: false,
-                        isHolder: true, sinceMilliseconds: node.stat.ctime, session: node.stat.ephemeralOwner,
-                        token: try await Announcement.token(ofNodeAt: path, node.stat, with: following.client),
-                        path: path)
+                    let token = try await Announcement.token(ofNodeAt: path, node.stat, with: following.client)
+                    return Contender(holder: node, at: path, token: token)
                 } catch let error where error.code == .noNode {
                     return nil
                 }

@@ -43,8 +43,7 @@ public struct MasterElection: Sendable {
         acl: [ACL] = .clientDefault
     ) {
         contenders = Contenders(client, at: path, identity: identity, acl: acl)
-        firstCome =
-            order == .firstCome ? FirstComeLock(client, at: path, identity: identity, acl: acl) : nil
+        firstCome = order == .firstCome ? FirstComeLock(contenders: contenders) : nil
     }
 
     // MARK: - Scoped

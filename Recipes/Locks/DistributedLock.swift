@@ -62,8 +62,8 @@ public struct DistributedLock: Sendable {
     ) {
         self.isReentrant = isReentrant
         self.lockDelay = lockDelay
-        queue = Contenders(client, at: path, identity: order == .fair ? identity : "", acl: acl)
-        firstCome = order == .fair ? nil : FirstComeLock(client, at: path, identity: identity, acl: acl)
+        queue = Contenders(client, at: path, identity: identity, acl: acl)
+        firstCome = order == .firstCome ? FirstComeLock(contenders: queue) : nil
     }
 
     // MARK: - Scoped
@@ -122,7 +122,10 @@ public struct DistributedLock: Sendable {
     public func acquire(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil
     ) async throws(ZooKeeperError) -> LockGrant {
-        if let timeout, timeout <= .zero { return try await acquireNow() }
+        if let timeout, timeout <= .zero {
+            guard let grant = try await tryAcquire() else { throw ZooKeeperError(.deadlineExceeded, path: path) }
+            return grant
+        }
         return try await acquire(
             .init(after: timeout, on: sessions.runtime), report: onPosition.map { PositionReport($0) })
     }
@@ -157,11 +160,6 @@ public struct DistributedLock: Sendable {
     }
 
     // MARK: - Private
-
-    private func acquireNow() async throws(ZooKeeperError) -> LockGrant {
-        guard let grant = try await tryAcquire() else { throw ZooKeeperError(.deadlineExceeded, path: path) }
-        return grant
-    }
 
     func acquire(
         _ deadline: Deadline, report: PositionReport? = nil

@@ -140,9 +140,7 @@ final class MultiLockContender {
 
     private func isTaken(_ look: Look) -> Bool {
         zip(members, look.queues).contains { member, names in
-            names.contains { name in
-                ContenderName(name).map { !(member.kind.isShared && $0.isShared) } ?? false
-            }
+            names.contains { ContenderName($0).map { !(member.kind.isShared && $0.isShared) } ?? false }
         }
     }
 

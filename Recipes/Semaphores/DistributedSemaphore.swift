@@ -201,9 +201,7 @@ public struct DistributedSemaphore: Sendable {
         {
             attempt throws(ZooKeeperError) -> Hold? in
             guard let leases = try await SemaphoreContender(attempt, plan, permits: permits, report: report).run()
-            else {
-                return nil
-            }
+            else { return nil }
             let hold = Hold(
                 client: attempt.client,
                 nodes: leases.paths.map { HeldNode(parent: plan.leases, path: $0, isShared: true) },

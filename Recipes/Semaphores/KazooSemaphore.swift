@@ -17,10 +17,7 @@ package enum KazooSemaphore {
         let paths = leases.prefix(limit).map { NodePath.text(of: $0, below: path) }
         let holders = zip(paths, try await client.dataOfMany(paths)).compactMap { path, node -> Contender? in
             guard let node, node.stat.isOfSession else { return nil }
-            return Contender(
-                identity: String(decoding: node.bytes, as: UTF8.self), position: 0, isShared: true, isHolder: true,
-                sinceMilliseconds: node.stat.ctime, session: node.stat.ephemeralOwner,
-                token: FencingToken(node.stat.czxid), path: path)
+            return Contender(holder: node, at: path)
         }
         let waiters = try await Contenders(client, at: queue).list(limit: limit)
         return (holders.sorted { $0.token < $1.token } + waiters).enumerated().map {

@@ -1,3 +1,4 @@
+import ConclaveClient
 public import ConclaveCore
 
 /// A client that holds or waits, as its node shows it.
@@ -24,6 +25,14 @@ public struct Contender: Hashable, Sendable {
 }
 
 extension Contender {
+    /// Describes the node at `path` as a holder at the front of the queue. The token defaults to the node's `czxid`.
+    init(holder node: NodeData, at path: String, token: FencingToken? = nil) {
+        self.init(
+            identity: String(decoding: node.bytes, as: UTF8.self), position: 0, isShared: false, isHolder: true,
+            sinceMilliseconds: node.stat.ctime, session: node.stat.ephemeralOwner,
+            token: token ?? FencingToken(node.stat.czxid), path: path)
+    }
+
     /// As an entry of a semaphore, where the place in the folder does not say who holds.
     func asLease(holds: Bool, position: Int) -> Contender {
         Contender(

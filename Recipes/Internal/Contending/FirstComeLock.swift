@@ -7,17 +7,12 @@ import RecipeLayouts
 /// The simple form: no queue and so no order, and every release wakes all who wait. Uncontended it costs one request to
 /// get and one to give up, if this session was the last to hold; else the parent is read first (``FirstComeParent``).
 struct FirstComeLock: Sendable {
-    let sessions: any SessionSource
-    let path: String
-    let identity: [UInt8]
-    let acl: [ACL]
+    /// The sessions, path, identity and ACL with which to compete.
+    let contenders: Contenders
 
-    init(_ sessions: any SessionSource, at path: String, identity: String, acl: [ACL]) {
-        self.sessions = sessions
-        self.path = path
-        self.identity = Array(identity.utf8)
-        self.acl = acl
-    }
+    private var sessions: any SessionSource { contenders.sessions }
+    private var path: String { contenders.path }
+    private var acl: [ACL] { contenders.acl }
 
     static let nodeName = ContenderMarks.firstComeName
 
@@ -61,15 +56,10 @@ struct FirstComeLock: Sendable {
 
     /// Who holds, if anybody does. Cost: one request.
     func holder() async throws(ZooKeeperError) -> Contender? {
-        do throws(ZooKeeperError) {
-            let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.data(at: lockPath) }
-            return Contender(
-                identity: String(decoding: node.bytes, as: UTF8.self), position: 0, isShared: false, isHolder: true,
-                sinceMilliseconds: node.stat.ctime, session: node.stat.ephemeralOwner,
-                token: FencingToken(node.stat.czxid), path: lockPath)
-        } catch let error where error.code == .noNode {
-            return nil
+        let node = try await sessions.ask { client throws(ZooKeeperError) in
+            try await client.dataIfPresent(at: lockPath)
         }
+        return node.map { Contender(holder: $0, at: lockPath) }
     }
 
     // MARK: - Competing
@@ -124,7 +114,7 @@ struct FirstComeLock: Sendable {
     ) async throws(ZooKeeperError) -> Claim? {
         do throws(ZooKeeperError) {
             let results = try await client.transaction([
-                .create(lockPath, identity, mode: .ephemeral, acl: acl),
+                .create(lockPath, contenders.identity, mode: .ephemeral, acl: acl),
                 .setData(path, Array(id.text.utf8), version: version),
             ])
             guard case .dataSet(let stat) = results.last else {

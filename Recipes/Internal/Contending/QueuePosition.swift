@@ -23,10 +23,6 @@ final class PositionReport: Sendable {
     }
 
     func tell(_ position: QueuePosition) {
-        let isNew = last.withLock { last in
-            defer { last = position }
-            return last != position
-        }
-        if isNew { listener(position) }
+        if last.withLock({ exchange(&$0, with: position) }) != position { listener(position) }
     }
 }

@@ -93,8 +93,7 @@ final class WatchInbox: Sendable {
     func put(_ watch: Fired) {
         state.withLock { state in
             state.fired.append(watch)
-            defer { state.reader = nil }
-            return state.reader
+            return state.reader.take()
         }?.fire(())
     }
 

@@ -40,13 +40,8 @@ final class PathTurns: Sendable {
 
     private func pass(_ key: Key) {
         waiting.withLock { waiting -> CheckedContinuation<Void, Never>? in
-            guard var rest = waiting[key], !rest.isEmpty else {
-                waiting[key] = nil
-                return nil
-            }
-            let next = rest.removeFirst()
-            waiting[key] = rest
-            return next
+            if waiting[key]?.isEmpty == true { waiting[key] = nil }
+            return waiting[key]?.removeFirst()
         }?.resume()
     }
 }

@@ -49,11 +49,5 @@ final class SessionScope: Sendable {
         return try result.get()
     }
 
-    func leave() {
-        let last = present.withLock { present -> OpenScopes.Ticket? in
-            defer { present = nil }
-            return present?.ticket
-        }
-        last?.leave()
-    }
+    func leave() { present.withLock { $0.take()?.ticket }?.leave() }
 }

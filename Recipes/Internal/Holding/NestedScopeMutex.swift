@@ -17,10 +17,7 @@ final class NestedScopeMutex: Sendable {
     /// - Throws: `cancelled` or `deadlineExceeded`, and then has none.
     func take(by deadline: Deadline, path: String) async throws(ZooKeeperError) {
         let turn = state.withLock { state -> OneShot<Void>? in
-            guard state.isTaken else {
-                state.isTaken = true
-                return nil
-            }
+            guard exchange(&state.isTaken, with: true) else { return nil }
             let turn = OneShot<Void>()
             state.waiting.append(turn)
             return turn
@@ -47,22 +44,13 @@ final class NestedScopeMutex: Sendable {
     }
 
     /// Whether the turn was free; then it is taken.
-    func tryToTake() -> Bool {
-        state.withLock { state in
-            guard !state.isTaken else { return false }
-            state.isTaken = true
-            return true
-        }
-    }
+    func tryToTake() -> Bool { state.withLock { !exchange(&$0.isTaken, with: true) } }
 
     /// Gives the turn to the next who waits.
     func pass() {
         state.withLock { state -> OneShot<Void>? in
-            guard !state.waiting.isEmpty else {
-                state.isTaken = false
-                return nil
-            }
-            return state.waiting.removeFirst()
+            if state.waiting.isEmpty { state.isTaken = false }
+            return state.waiting.isEmpty ? nil : state.waiting.removeFirst()
         }?.fire(())
     }
 }

@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Only on request: Xcode passes `-suppress-warnings` to dependencies, which conflicts with it, and a warning of a newer compiler must
-// not stop anybody's build.
+// Warnings are errors only on request. Xcode passes the conflicting `-suppress-warnings` to dependencies, and a warning
+// from a newer compiler must not break a user's build.
 let warnings: [SwiftSetting] =
     Context.environment["CONCLAVE_WARNINGS_AS_ERRORS"] == "1" ? [.treatAllWarnings(as: .error)] : []
 let language: [SwiftSetting] = [
@@ -290,7 +290,7 @@ let package = Package(
                 "ReleasedProgram", "TestLanes",
             ], path: "Tests/Client/RecipesTestingTests",
             exclude: ["Calls/README.md"], swiftSettings: strict),
-        // A user's program: it sees what is public, and has the compiler's own settings.
+        // This target is built like a user's program: it sees only public names, and uses the default settings.
         .target(
             name: "ReleasedProgram",
             dependencies: ["ConclaveCore", "ConclaveClient", "ConclaveServer", "Recipes", "RecipesTesting"],

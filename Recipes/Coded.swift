@@ -1,4 +1,5 @@
-/// Any `Codable` value as a configuration, an item or a change, without a conformance.
+/// Wraps any `Codable` value for use as a configuration, a queue item or an agreement's change, without a further
+/// conformance.
 ///
 /// ```swift
 /// let maintenance = SharedConfiguration<Coded<Bool>>(ensemble, at: "/config/maintenance")
@@ -6,35 +7,36 @@
 /// try await DistributedQueue<Coded<[String: Int]>>(ensemble, at: "/queues/orders").put(Coded(["apples": 3]))
 /// ```
 ///
-/// The wrapper leaves no trace in the node. `Data` is kept as it is, a type that has a conformance as that says, and everything
-/// else as JSON. So programs with and without the wrapper can share a path.
+/// The wrapper does not affect the stored bytes. `Data` is stored unchanged, a type that conforms to ``QueueItem`` or
+/// ``ConfigurationValue`` uses that encoding, and all other types use JSON. So programs with and without the wrapper
+/// can share a path.
 @dynamicMemberLookup
 public struct Coded<Content: Codable & Sendable>: Sendable {
-    /// The value.
+    /// The wrapped value.
     public var content: Content
 
     /// Wraps a value.
     public init(_ content: Content) { self.content = content }
 
-    /// A property of the value.
+    /// Reads a property of the wrapped value.
     public subscript<Member>(dynamicMember member: KeyPath<Content, Member>) -> Member { content[keyPath: member] }
 }
 
 extension Coded: QueueItem {
-    /// Reads the value as an item.
+    /// Decodes the value from the bytes of a queue item.
     public init(queueBytes bytes: [UInt8]) throws { content = try ValueCoding.codableItem.value(bytes) }
 
-    /// The value as an item.
+    /// Encodes the value as a queue item.
     public func queueBytes() throws -> [UInt8] { try ValueCoding.codableItem.bytes(content) }
 }
 
 extension Coded: ConfigurationValue {
-    /// Reads the value as a configuration.
+    /// Decodes the value from the bytes of a configuration.
     public init(configurationBytes bytes: [UInt8]) throws {
         content = try ValueCoding.codableConfiguration.value(bytes)
     }
 
-    /// The value as a configuration.
+    /// Encodes the value as a configuration.
     public func configurationBytes() throws -> [UInt8] { try ValueCoding.codableConfiguration.bytes(content) }
 }
 

@@ -1,4 +1,4 @@
-// Every time that the recipes give or take in milliseconds since 1970, as a `Date`.
+// This file adds a `Date` version of every API of the recipes that uses milliseconds since 1970.
 public import ConclaveCore
 
 #if canImport(FoundationEssentials)
@@ -10,7 +10,7 @@ public import Foundation
 extension Date {
     fileprivate init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
 
-    /// The nearest whole millisecond; what is too far away, or no number, counts as the farthest.
+    /// The date in milliseconds since 1970, rounded. A value out of range is clamped, and NaN becomes `Int64.max`.
     fileprivate var milliseconds: Int64 {
         Int64(exactly: (timeIntervalSince1970 * 1_000).rounded()) ?? (timeIntervalSince1970 < 0 ? .min : .max)
     }
@@ -36,7 +36,7 @@ extension Timetable {
         next(afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
     }
 
-    /// The next so many due times after a moment; fewer if the year 10000 comes first.
+    /// Returns the next `count` due times after `moment`, or fewer if the year 10000 comes first.
     public func next(_ count: Int, after moment: Date) -> [Date] {
         next(count, afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
     }

@@ -1,7 +1,7 @@
-/// The old name.
+/// The former name of ``DistributedSemaphore``.
 @available(*, deprecated, renamed: "DistributedSemaphore")
 public typealias Semaphore = DistributedSemaphore
 
-/// The old name, which is also that of swift-configuration's module.
+/// The former name of ``SharedConfiguration``. It clashes with the name of swift-configuration's module.
 @available(*, deprecated, renamed: "SharedConfiguration")
 public typealias Configuration = SharedConfiguration

@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// Every limit of the recipes, besides those that an argument sets. The manual's page of limits is made from them.
+/// All limits of the recipes, except those that an argument sets. The manual's page of limits is generated from them.
 package enum RecipeLimits {
     // MARK: Queues
 
@@ -228,7 +228,8 @@ package enum RecipeLimits {
 
     // MARK: Waiting
 
-    /// A second is a thousand round trips, and little for whoever waits for a deadline.
+    /// How long a cancelled call still waits for the reply to a request that it has sent. One second covers about a
+    /// thousand round trips, and adds little to a timeout.
     package static let lastAnswerSeconds = Limit(
         "time for the last answer", 1, .seconds,
         beyond: "The call throws; what the servers may have handed out is given back in the background.",
@@ -236,7 +237,7 @@ package enum RecipeLimits {
 
     package static var lastAnswer: Duration { .seconds(lastAnswerSeconds.value) }
 
-    /// In the order of the manual's page.
+    /// All limits, grouped and ordered as on the manual's page.
     package static let all: [(title: String, limits: [Limit])] = [
         (
             "Queues",

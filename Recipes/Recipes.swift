@@ -1,3 +1,3 @@
-// `import Recipes` is all a user writes: the client and the values of the protocol come along.
+// Re-export the client and the protocol's value types, so that users need only `import Recipes`.
 @_exported public import ConclaveClient
 @_exported public import ConclaveCore

@@ -11,17 +11,17 @@ import ConclaveCore
 /// }
 /// ```
 ///
-/// Registrations, subscribers, consumers and memberships end with their session. Each begins anew here, as soon as a server
-/// can be reached, however long that takes.
+/// Registrations, subscribers, consumers and memberships end with their session. Running the body again restores them
+/// as soon as a server can be reached, however long that takes.
 ///
 /// - Parameters:
 ///   - servers: a connect string, see `ZooKeeperClient.connect(to:options:)`.
-///   - options: those of each session.
-///   - restarts: the pauses between attempts while no server can be reached, and how many there may be.
-///   - body: is run again when it throws, whatever that is, after its session was lost or while there is no connection.
+///   - options: the options of each session.
+///   - restarts: the backoff and the number of attempts while no server can be reached.
+///   - body: runs again if it throws any error after its session was lost or while there is no connection.
 /// - Returns: what the body returns.
-/// - Throws: what the body throws while its session lives; why there is no session when ``RestartPolicy/attempts`` in a row
-///   have failed, or for a reason that stays; `CancellationError` when the task was cancelled.
+/// - Throws: an error that the body throws while its session is alive; the connection error, if it is permanent or
+///   ``RestartPolicy/attempts`` attempts in a row have failed; `CancellationError` if the task was cancelled.
 public func withSessions<R>(
     connectedTo servers: String, options: ZooKeeperClient.Options = .init(), restarts: RestartPolicy = .init(),
     _ body: (ZooKeeperClient) async throws -> R

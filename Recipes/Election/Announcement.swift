@@ -51,7 +51,8 @@ struct Announcement {
         throw ZooKeeperError(.badVersion, path: recordPath, message: "another client changed the node repeatedly")
     }
 
-    /// The token of the first contender, for an observer. It costs a request only if a leader's node has been written.
+    /// Returns the fencing token of the first contender, for an observer: the recorded token if an announcement
+    /// re-created the node, and otherwise its `czxid`. It costs a request only if a leader's node has been written.
     static func token(ofNodeAt path: String, _ stat: Stat, with client: ZooKeeperClient) async throws(ZooKeeperError)
         -> FencingToken
     {

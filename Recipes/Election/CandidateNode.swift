@@ -15,7 +15,7 @@ package struct CandidateNode: Sendable {
     let parent: String
     let name: ContenderName
 
-    /// Returns `nil` for any other node, such as that of a lock or of a first-come election.
+    /// Returns `nil` unless `path` is the node of a candidate in a fair election.
     package init?(at path: String) {
         guard let name = ContenderName(NodeName(ofNodeAt: path).text), name.isCandidate,
             let parent = NodePath(path).parent
@@ -50,7 +50,8 @@ package struct CandidateNode: Sendable {
         return false
     }
 
-    /// Operations that fail if a latch has become the successor; `nil` if the successor may be one already.
+    /// Returns operations that fail if a latch becomes this node's successor, or `nil` if a latch may already be
+    /// watching.
     private func conditionsForWriting(_ client: ZooKeeperClient, _ acl: [ACL]) async throws(ZooKeeperError)
         -> [WriteOperation]?
     {
@@ -66,8 +67,8 @@ package struct CandidateNode: Sendable {
         if let successor = children.names.compactMap(ContenderName.init).filter({ $0.isCandidate && name < $0 }).min() {
             return ContenderMarks.hasMarkedID(successor.text.utf8) ? [.check(sibling(successor.text))] : nil
         }
-        // A transaction cannot check that no child was added. But a sequential node gets the expected number only
-        // then, so the transaction creates one and deletes it by that name.
+        // A transaction cannot check directly that no child was added. But a sequential node gets the expected number
+        // only if none was, so the transaction creates such a node and deletes it by the expected name.
         let probe = sibling("probe-")
         let expected = ContenderName.digits(of: SequentialName.nextNumber(below: children.stat))
         return [.create(probe, [], mode: .ephemeralSequential, acl: acl), .delete(probe + expected)]
@@ -97,7 +98,7 @@ package struct CandidateNode: Sendable {
         return found.flatMap { CandidateNode(at: sibling($0)) }
     }
 
-    /// - Returns: whether this call has deleted the node.
+    /// Deletes this candidate's node, provided that the node `leader` exists. Returns whether this call deleted it.
     private func delete(under leader: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
@@ -132,7 +133,8 @@ package struct CandidateNode: Sendable {
         return [.check(watched)]
     }
 
-    /// Tells the client's instruments what a possible latch has prevented or may have suffered.
+    /// Reports to the client's instruments that an operation was skipped because of a possible latch, or may have
+    /// stalled one.
     func warn(_ reason: String, through client: ZooKeeperClient) {
         client.tell(RecipeEvent(.failed, of: "election", at: parent, reason: reason))
     }

@@ -99,7 +99,7 @@ final class ElectionContender: QueueContender {
     private func renewTerm(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Node? {
         let (old, new, recordPath) = (node(own.name.text), node(successor.text), node(HandOver.recordName))
         var current = own
-        // After a lost answer or a closed window the other node may stand there, or none.
+        // After a lost reply or a lapsed hold window, the old node, the new node or neither may exist.
         var isCertain = true
         while true {
             do throws(ZooKeeperError) {
@@ -123,7 +123,7 @@ final class ElectionContender: QueueContender {
                             do throws(ZooKeeperError) {
                                 try await client.delete(recordPath, version: record.version)
                             } catch let error where error.code == .noNode || error.code == .badVersion {
-                                // Somebody has cleared it, or a later term has recordPath it anew.
+                                // Another client has deleted the record, or a later term has updated it.
                             }
                         }
                     }
@@ -132,7 +132,7 @@ final class ElectionContender: QueueContender {
                 isCertain = false
             } catch {
                 if error.code == .noNode {
-                    // Without the record there is nothing to be above.
+                    // If only the record is missing, there is no hand-over left whose term must be exceeded.
                     guard error.path == recordPath else { return nil }
                     continue
                 }

@@ -1,17 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The nodes by which a leader hands over to a candidate out of turn.
+/// The names of the nodes with which a leader hands over to a chosen candidate, regardless of the queue's order.
 ///
 /// ```
 /// path/_o_<leader's id>-<candidate's id>-offer    ephemeral, the leader's: this candidate may take my place
 /// path/handed-over                                persistent: when (mzxid) a term last began out of turn
 /// ```
 ///
-/// The candidate takes the place itself, in one transaction that deletes the offer, the leader's node and its own and
-/// creates a new one of its own with the leader's number; so at every zxid there is one lowest node. Its term is that
-/// transaction's zxid, which is above the creations of those who wait already. They notice by `handed-over` and replace
-/// their own nodes, at the same place, when their turn comes: so terms still grow.
+/// The candidate accepts with one transaction, which deletes the offer, the leader's node and the candidate's node, and
+/// creates a new node with the leader's sequence number. So there is exactly one lowest node at every zxid. The new
+/// term is that transaction's zxid, which is higher than the creation zxids of the waiting candidates. When their turn
+/// comes, they see `handed-over` and re-create their nodes at the same place, so terms still increase.
 package enum HandOver {
     /// The child that records the last hand-over. Its name does not end in a number, so it does not contend.
     package static let recordName = "handed-over"
@@ -22,16 +22,16 @@ package enum HandOver {
         return "_o_\(leader)-\(candidate)-offer"
     }
 
-    /// Whether a child's name is that of an offer.
+    /// Whether the child with this name is an offer.
     package static func isOffer(_ name: String) -> Bool { name.utf8.starts(with: "_o_".utf8) }
 
-    /// The id in the name of a contender's node; `nil` for names of other libraries' making.
+    /// Returns the UUID in a contender's name, or `nil` if the name does not have the form `_c_<uuid>-…`.
     package static func id(of name: String) -> String? {
         guard name.hasPrefix("_c_"), name.utf8.count > 39 else { return nil }
         return String(decoding: name.utf8.dropFirst(3).prefix(36), as: UTF8.self)
     }
 
-    /// What takes the place of a node that stands in the queue: a node of another id with the same number.
+    /// Returns the name of a node that replaces `name` in the queue: it has the same sequence number and a new id.
     package static func successor(of name: ContenderName, attempt: AttemptID) -> String {
         "_c_\(attempt.text)-\(ContenderKind.latch.mark)\(ContenderName.digits(of: name.sequence))"
     }

@@ -2,17 +2,18 @@ import ConclaveClient
 public import ConclaveCore
 
 extension MasterElection {
-    /// Follows who leads, without standing as a candidate: the current leader first, `nil` while there is none.
+    /// The sequence of leaders, for an observer that is not a candidate. It starts with the current leader, and yields
+    /// `nil` while there is none.
     ///
-    /// The latest wins: leaders that came and went between two looks are not reported. Elements differ from each other
-    /// in token or identity. Survives lost connections; ends by throwing when the session is over, unless there is another one.
+    /// Leaders that come and go between two reads are skipped. Consecutive elements differ in token or identity. The
+    /// sequence survives lost connections, and throws when the session ends and there is no next session.
     ///
     /// - Cost: three requests for each change; only the leader's node is watched, or the parent while there is none.
     public var leaders: Leaders { Leaders(contenders: contenders, firstCome: firstCome) }
 
     /// The sequence behind ``MasterElection/leaders``.
     public struct Leaders: AsyncSequence, Sendable {
-        /// What the sequence yields.
+        /// The current leader, or `nil` while there is none.
         public typealias Element = Contender?
         /// The error that ends the sequence.
         public typealias Failure = ZooKeeperError
@@ -20,10 +21,10 @@ extension MasterElection {
         let contenders: Contenders
         let firstCome: FirstComeLock?
 
-        /// Starts to follow.
+        /// Returns an iterator that starts with the current leader.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(contenders: contenders, firstCome: firstCome) }
 
-        /// One subscriber.
+        /// An iterator that watches the election for changes of the leader.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let contenders: Contenders
             private let firstCome: FirstComeLock?
@@ -56,14 +57,14 @@ extension MasterElection {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next leader like `next()`, for iteration inside an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> Contender?? {
                 try await next()
             }
 
-            /// Reads the first candidate and arms the watch that tells when there may be another.
+            /// Reads the current leader, and sets a watch that fires when the leader may have changed.
             private mutating func look() async throws(ZooKeeperError) -> Contender? {
                 let client = following.client
                 if let firstCome { return try await look(at: firstCome) }
@@ -99,7 +100,7 @@ extension MasterElection {
                 }
             }
 
-            /// In the simple form: the one node, or that there is none.
+            /// Reads and watches the single node of a first-come election. If it is missing, watches for its creation.
             private mutating func look(at firstCome: FirstComeLock) async throws(ZooKeeperError) -> Contender? {
                 while true {
                     if let leader = try await look(atLeader: firstCome.lockPath) { return leader }

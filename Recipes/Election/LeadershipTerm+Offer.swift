@@ -1,14 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The leader's side of a hand-over: it offers its place to one candidate and waits whether that takes it.
+/// The leader's side of a hand-over: the leader offers its place to one candidate, and waits for it to accept.
 extension LeadershipTerm {
     private enum OfferOutcome { case made, candidateIsGone, latchMayWatch }
 
-    /// A second move is needed only if another candidate joins directly after the first move.
+    /// How many times a candidate may be moved to the end of the queue, away from a `LeaderLatch`. A second move is
+    /// needed only if another candidate joins directly after the first.
     private static let requeueLimit = 2
 
-    /// Whether the candidate has taken over; `false` if it has gone, or has not answered in time.
+    /// Offers leadership to the candidate at `path`. Returns `false` if it is gone or does not accept in time.
     ///
     /// The transaction of the offer also writes the candidate's own node, with the data that it had. That wakes the
     /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
@@ -23,7 +24,7 @@ extension LeadershipTerm {
                 do throws(ZooKeeperError) {
                     try await client.create(date, [], mode: .persistent, acl: acl)
                 } catch let error where error.code == .nodeExists {
-                    // It is written again whenever a term begins out of turn.
+                    // The record of an earlier hand-over can be reused, because each takeover writes it again.
                 }
                 let deadline = client.runtime.now.advanced(by: patience)
                 var outcome = try await self.make(offer, to: candidate)
@@ -46,8 +47,8 @@ extension LeadershipTerm {
                 guard outcome == .made else { return false }
                 let remaining = candidate.path == path ? patience : deadline.duration(since: client.runtime.now)
                 repeat {
-                    // It goes with the takeover. The own node also goes when the leader gives up meanwhile, which leaves the
-                    // offer.
+                    // Watch the offer, which the takeover deletes. The leader's node alone would not prove a takeover,
+                    // because it also disappears if the leader resigns in the meantime.
                     guard try await attempt.watchExists(offer) != nil else {
                         return try await client.exists(hold.path) == nil
                     }
@@ -69,7 +70,7 @@ extension LeadershipTerm {
         do throws(ZooKeeperError) {
             try await attempt.recover(from: error)
         } catch let end {
-            // What the servers have refused they refuse again.
+            // Delete the offer in the background only if the outcome is unknown. A rejected request would fail again.
             if error.isOutcomeUnknown { attempt.remove(offer) }
             throw end
         }
@@ -97,7 +98,7 @@ extension LeadershipTerm {
                 return isWritten ? .made : .latchMayWatch
             } catch {
                 switch error.code {
-                // It has changed its data meanwhile.
+                // The candidate's data has changed since it was read, so read it again.
                 case .badVersion: continue
                 case .nodeExists: return .made
                 case .noNode where error.path == hold.path: throw ZooKeeperError(.holdLost, path: hold.path)
@@ -109,7 +110,7 @@ extension LeadershipTerm {
         throw ZooKeeperError(.badVersion, path: candidate.path, message: "the candidate changed its data repeatedly")
     }
 
-    /// Takes the offer back, and sees what has become of it.
+    /// Deletes the offer, and returns whether the candidate had already accepted it.
     private static func withdraw(
         _ offer: String, _ hold: Hold, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
@@ -119,7 +120,7 @@ extension LeadershipTerm {
                     try await hold.client.delete(offer)
                     return false
                 } catch let error where error.code == .noNode {
-                    // It was taken, or never made. In the first case the own node has gone with it.
+                    // The offer was accepted or never created. If it was accepted, the leader's node is gone too.
                     return try await hold.client.exists(hold.path) == nil
                 }
             } catch {

@@ -1,9 +1,10 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A term of leadership, current or past: what ``MasterElection`` gives.
+/// A current or past term of leadership in a ``MasterElection``.
 ///
-/// It ends once: by ``resign()``, by loss, or when the last reference to it goes, which resigns in the background.
+/// A term ends exactly once: by ``resign()``, by loss, or when this object is deallocated, which resigns in the
+/// background.
 public final class LeadershipTerm: Sendable {
     package let hold: Hold
     /// The access control list of the nodes that a hand-over makes.
@@ -26,7 +27,7 @@ public final class LeadershipTerm: Sendable {
     /// The session that the node belongs to: always the client's own.
     public var session: SessionID { hold.session }
 
-    /// Until this moment nobody else can lead. Each answer that confirms the session moves it forward.
+    /// The time until which no other client can lead. Each reply that confirms the session extends it.
     public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
 
     /// Whether this is the leader, as far as this client can know.
@@ -54,15 +55,14 @@ public final class LeadershipTerm: Sendable {
         try await Announcement(hold: hold, identity: Array(identity.utf8), acl: acl).publish()
     }
 
-    /// What proves the term to other processes; see ``Sequencer``.
+    /// A proof of this term that other processes can verify; see ``Sequencer``.
     public var sequencer: Sequencer { hold.sequencers[0] }
 
-    /// Hands leadership over to one of the candidates, even if others wait before it. One transaction replaces the
-    /// leader, so nobody else leads in between.
+    /// Hands leadership over to one of the candidates, even if others are ahead of it. One transaction replaces the
+    /// leader, so no other client leads in between.
     ///
-    /// The candidate must use this library. Stop whatever only the leader may do before you call this. If nobody takes
-    /// over, this client is still the leader. The new term is greater than this one, and later ones are greater than
-    /// it.
+    /// The candidate must use this library. Stop all work that only the leader may do before you call this. If the
+    /// candidate does not take over, this client remains the leader. Terms keep increasing across a hand-over.
     ///
     /// If Curator's `LeaderLatch` or an earlier release waits directly behind the candidate, the candidate first moves
     /// to the end of the queue. It stays there if it does not take over.
@@ -70,11 +70,12 @@ public final class LeadershipTerm: Sendable {
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.
     ///   - timeout: how long the candidate may take.
-    /// - Returns: whether it has taken over; then this term has ended as if by ``resign()``. `false` if the candidate
-    ///   has gone or has not answered in time.
-    /// - Throws: `badArguments` for a candidate of another election or of another library's making; `holdLost` if the
-    ///   term had ended; `cancelled`, after which it may still take over.
-    /// - Cost: 8 requests here, 4 for the candidate; until those who wait now have gone, 2 more for each new term.
+    /// - Returns: `true` if the candidate has taken over, which ends this term like ``resign()``. `false` if the
+    ///   candidate is gone or has not answered in time.
+    /// - Throws: `badArguments` for a candidate of another election or library; `holdLost` if the term had ended;
+    ///   `cancelled`, after which the candidate may still take over.
+    /// - Cost: 8 requests for the leader and 4 for the candidate. Each candidate that is waiting now needs 2 more when
+    ///   its own term begins.
     public func handOver(
         to candidate: Contender, within timeout: Duration = .seconds(5)
     ) async throws(ZooKeeperError) -> Bool {

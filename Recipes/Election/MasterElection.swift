@@ -8,33 +8,34 @@ public import ConclaveCore
 /// try await billing.whileLeader { term in try await runBilling(term: term.token) }
 /// ```
 ///
-/// - **Guarantee**: S10: as a lock, with *term* for *token*. The body is cancelled when the term ends early.
-/// - **Layout**: `<path>/_c_<uuid>-latch-<number>`, ephemeral, the identity as data: that of Curator's `LeaderLatch`.
-///   First come: `<path>/lock`, as ``DistributedLock`` in that order: whoever creates the node leads, the others watch
-///   it go.
+/// - **Guarantee**: S10 in `docs/Safety.md`: the guarantees of a lock, with the term as the fencing token. The body is
+///   cancelled when the term ends early.
+/// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-latch-<number>` with the identity as data, as in Curator's
+///   `LeaderLatch`. In the first-come order, the client that creates `<path>/lock` leads, and the others wait for that
+///   node's deletion.
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, a leader's term is lost. A lost connection alone ends
 ///   neither.
 /// - **Cost**: see `docs/LeaderElection.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {
-    /// What follows a term in ``run(_:)``.
+    /// What ``run(_:)`` does after the body has finished a term.
     public enum NextStep: Hashable, Sendable {
         /// Queue again, behind the candidates that wait.
         case competeAgain
-        /// Leave.
+        /// Leave the election and return.
         case stop
     }
 
     let contenders: Contenders
-    /// Those who compete in the simple form.
+    /// The implementation of the first-come order, or `nil` for a fair election.
     let firstCome: FirstComeLock?
 
     /// An election at a path, which is created when it is first needed.
     ///
     /// - Parameters:
     ///   - client: the session that stands as a candidate.
-    ///   - path: the node below which candidates queue; for nothing else.
+    ///   - path: the node below which candidates queue. Do not use it for anything else.
     ///   - order: who is elected next; all candidates of one path must use the same order.
     ///   - identity: what others see of this candidate, such as a host name and port.
     ///   - acl: the access control list of the nodes that this election creates.
@@ -82,12 +83,12 @@ public struct MasterElection: Sendable {
         }
     }
 
-    /// The same, with a graceful end: when `end` has returned no term begins, and a body that runs comes to its end. Then the
-    /// call resigns and returns. It also returns when the task is cancelled.
+    /// Leads term after term like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term begins
+    /// and a running body may finish. Then the call resigns and returns. It also returns when the task is cancelled.
     ///
     /// - Parameters:
-    ///   - end: is waited for; what it throws only means that it has ended.
-    ///   - body: as in ``run(_:)``. One that has no end of its own must look for the shutdown too.
+    ///   - end: requests the shutdown by returning or throwing.
+    ///   - body: as in ``run(_:)``. A body that would run forever must observe the shutdown itself.
     public func run(
         until end: @escaping @Sendable () async throws -> Void,
         _ body: (LeadershipTerm) async throws -> NextStep
@@ -131,9 +132,9 @@ public struct MasterElection: Sendable {
             using: ElectionContender.self)
     }
 
-    // MARK: - Looking on
+    // MARK: - Observing
 
-    /// The candidates in the order in which they will lead; the first leads. First come, only the leader is known.
+    /// Returns the leader and then the other candidates, in order. In the first-come order it returns only the leader.
     public func candidates(
         limit: Int = Contenders.defaultListLimit
     ) async throws(ZooKeeperError) -> [Contender] {
@@ -142,7 +143,7 @@ public struct MasterElection: Sendable {
         return [leader]
     }
 
-    /// The leader; `nil` if there is no candidate. Cost: two requests; first come, one.
+    /// Returns the leader, or `nil` if there is no candidate. It costs two requests, or one in the first-come order.
     public func leader() async throws(ZooKeeperError) -> Contender? {
         if let firstCome { return try await firstCome.holder() }
         return try await contenders.list(limit: 1).first

@@ -1,13 +1,13 @@
 import ConclaveClient
 public import ConclaveCore
 
-/// What a candidate is at the moment.
+/// A client's current role in an election.
 public enum Role: Sendable {
-    /// Waiting to be elected.
+    /// The client is waiting to be elected.
     case candidate
-    /// Elected; the term says for how long. Resigning it makes the sequence compete again.
+    /// The client leads for this term. If it resigns the term, the sequence competes again.
     case leader(LeadershipTerm)
-    /// No longer the leader; `nil` stands for a resignation.
+    /// The client no longer leads. The value is the reason for the loss, or `nil` after a resignation.
     case deposed(HoldLoss?)
 }
 
@@ -27,10 +27,10 @@ extension MasterElection {
 
         let election: MasterElection
 
-        /// A new candidacy.
+        /// Returns an iterator that takes part in the election as a separate candidate.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(election: election) }
 
-        /// One candidacy.
+        /// An iterator that competes in the election and yields each change of its role.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private enum Position {
                 case outside
@@ -75,7 +75,7 @@ extension MasterElection {
                 }
             }
 
-            /// The same, for iteration in an actor.
+            /// Returns the next role like `next()`, for iteration inside an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> Role? {

@@ -1,20 +1,22 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// Runs one service in the whole cluster: where it runs is elected, and when it is lost it starts elsewhere.
+/// Runs a service in one elected process of a cluster, and fails over to another process if that one is lost.
 ///
 /// ```swift
 /// let billing = Singleton(ensemble, at: "/singletons/billing", identity: "host-7")
 /// try await billing.run { term in try await runBilling(fencingToken: term.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``; in one of them the service runs. Unlike ``MasterElection`` it starts a service again
-/// that has failed.
+/// Every process calls ``run(_:)``, and the service runs in one of them. Unlike ``MasterElection``, a singleton
+/// restarts a service that has failed.
 ///
 /// - **Guarantee**: S10 of the safety statement: the service is cancelled when its term ends early. Fence its
 ///   reads and writes with the term's token; see ``FenceGuard``.
-/// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes a session of its own.
-/// - **Session loss**: the service is cancelled; when it has ended a new session stands as a candidate again.
+/// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes the session if the
+///   singleton opened it.
+/// - **Session loss**: the service is cancelled. When it has ended, the singleton rejoins the election on a new
+///   session.
 /// - **Cost**: see `docs/LeaderElection.md`.
 public struct Singleton: Sendable {
     private let path: String
@@ -23,12 +25,12 @@ public struct Singleton: Sendable {
     private let acl: [ACL]
     private let sessions: SessionLoop
 
-    /// A service at a path, over sessions with these servers.
+    /// Creates a singleton that opens its own sessions with these servers.
     ///
     /// - Parameters:
     ///   - servers: a connect string, see `ZooKeeperClient.connect(to:options:)`.
-    ///   - options: those of each session.
-    ///   - path: the node below which candidates queue, as of ``MasterElection``.
+    ///   - options: the options of each session.
+    ///   - path: the node below which candidates queue, as in ``MasterElection``.
     ///   - identity: what others see of this process.
     ///   - restarts: pauses and attempts after an error of the service, and while no server can be reached.
     ///   - acl: the access control list of the nodes that are created.
@@ -43,11 +45,12 @@ public struct Singleton: Sendable {
         sessions = .own(servers: servers, options)
     }
 
-    /// A service at a path, over the sessions of an `EnsembleClient`; with a `ZooKeeperClient` it ends with its one session.
+    /// Creates a singleton that uses the sessions of an `EnsembleClient`. With a `ZooKeeperClient`, the singleton ends
+    /// when that client's session does.
     ///
     /// - Parameters:
-    ///   - client: whose sessions stand as candidates.
-    ///   - path: the node below which candidates queue, as of ``MasterElection``.
+    ///   - client: provides the sessions that take part in the election.
+    ///   - path: the node below which candidates queue, as in ``MasterElection``.
     ///   - identity: what others see of this process.
     ///   - restarts: pauses and attempts after an error of the service.
     ///   - acl: the access control list of the nodes that are created.
@@ -64,9 +67,9 @@ public struct Singleton: Sendable {
 
     /// Runs the service whenever this process is elected, until it returns.
     ///
-    /// A service that returns is done, and this call with it; elsewhere the next candidate starts it. One that is
-    /// cancelled because its term was lost is started again when this process is elected again. One that throws for
-    /// another reason gives up the term, so that others can try, and stands as a candidate again after a pause.
+    /// If the service returns, this call returns too, and the next candidate starts the service in its own process. If
+    /// the term is lost, the service is cancelled, and starts again when this process is re-elected. If the service
+    /// throws for another reason, the process resigns so that others can try, and rejoins the election after a pause.
     ///
     /// - Throws: what the service has thrown, or why no session could be made, when ``RestartPolicy/attempts`` in a row
     ///   have failed; `CancellationError` when the task was cancelled.
@@ -76,7 +79,7 @@ public struct Singleton: Sendable {
             try await lead(client, service) ? () : nil
         } backoff: { failure in
             try Task.checkCancellation()
-            // Without another session there is nothing to try again with.
+            // The caller's client has ended and provides no new session, so a retry cannot succeed.
             if case .given(let source) = sessions, source.session.state.isOver { throw failure.error }
             failures = failure.isRepeated && failure.duration <= restarts.longestPause ? failures + 1 : 1
             guard let pause = restarts.pause(after: failures) else { throw failure.error }
@@ -84,12 +87,12 @@ public struct Singleton: Sendable {
         }
     }
 
-    /// The same, with a graceful end: when `end` has returned no term begins, and a service that runs comes to its end. Then the
-    /// call resigns and returns. It also returns when the task is cancelled.
+    /// Runs the service like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term begins and a
+    /// running service may finish. Then the call resigns and returns. It also returns when the task is cancelled.
     ///
     /// - Parameters:
-    ///   - end: is waited for; what it throws only means that it has ended.
-    ///   - service: as in ``run(_:)``. One that has no end of its own must look for the shutdown too.
+    ///   - end: requests the shutdown by returning or throwing.
+    ///   - service: as in ``run(_:)``. A service that would run forever must observe the shutdown itself.
     public func run(
         until end: @escaping @Sendable () async throws -> Void,
         _ service: (LeadershipTerm) async throws -> Void
@@ -99,7 +102,8 @@ public struct Singleton: Sendable {
         }
     }
 
-    /// One session: `true` when the service has returned, `false` when the session is over.
+    /// Competes and runs the service on one session. Returns `true` if the service returned, or `false` if the session
+    /// ended.
     private func lead(
         _ client: ZooKeeperClient, _ service: (LeadershipTerm) async throws -> Void
     ) async throws -> Bool {
@@ -123,16 +127,16 @@ public struct Singleton: Sendable {
     }
 }
 
-/// How often, and after which pauses, something that has failed is started again.
+/// The retry limit and the exponential backoff for restarting after a failure.
 public struct RestartPolicy: Hashable, Sendable {
-    /// How many failures in a row are too many; `nil` for any number.
+    /// The number of consecutive failures after which to give up, or `nil` to retry forever.
     public var attempts: Int?
     /// The pause after the first failure; each further one doubles it.
     public var firstPause: Duration
-    /// The longest pause. A failure after a longer run than this counts as the first one.
+    /// The longest pause. A run that lasts longer than this resets the count of failures.
     public var longestPause: Duration
 
-    /// A policy; without arguments any number of times, after 100 milliseconds up to half a minute.
+    /// Creates a policy. By default it retries forever, with pauses that grow from 100 milliseconds to 30 seconds.
     public init(
         attempts: Int? = nil, firstPause: Duration = .milliseconds(100), longestPause: Duration = .seconds(30)
     ) {
@@ -141,7 +145,7 @@ public struct RestartPolicy: Hashable, Sendable {
         self.longestPause = longestPause
     }
 
-    /// The pause after so many failures in a row, 1 or more; `nil` if it was one too many.
+    /// Returns the pause after this many consecutive failures (at least 1), or `nil` if the limit is reached.
     package func pause(after failures: Int) -> Duration? {
         if let attempts, failures >= attempts { return nil }
         var pause = firstPause

@@ -10,32 +10,34 @@ public import ConclaveCore
 /// }
 /// ```
 ///
-/// - **Guarantee**: S1–S9 of the safety statement. At most one contender is the lowest live one; tokens grow; the body
-///   is cancelled when the hold ends early. Unfenced effects have only the promise of the hold window.
-/// - **Layout**: `<path>/_c_<uuid>-lock-<number>`, ephemeral, the identity as data; Curator's `InterProcessMutex` and
-///   kazoo's `Lock` (with `extra_lock_patterns=["-lock-"]`) exclude it and are excluded. First come: `<path>/lock`.
+/// - **Guarantee**: S1–S9 in `docs/Safety.md`. Only the contender with the lowest live node holds, fencing tokens
+///   increase, and the body is cancelled if the hold is lost. Effects without a token are protected only by the hold
+///   window, the time during which the holder's session cannot have expired.
+/// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-lock-<number>`, with the identity as data. The lock interoperates
+///   with Curator's `InterProcessMutex` and kazoo's `Lock` (with `extra_lock_patterns=["-lock-"]`). A first-come lock
+///   uses `<path>/lock`.
 /// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
-/// - **Session loss**: waiters throw `sessionExpired`; holders are told `lost`. A lost connection alone ends neither:
-///   waiters wait on, holders go on within the hold window.
+/// - **Session loss**: waiters throw `sessionExpired`, and holders lose their hold. If only the connection is lost,
+///   waiters keep waiting, and holders continue until the hold window lapses.
 /// - **Cost**: see `docs/ExclusiveLock.md`.
-/// - **Not reentrant** unless asked for: a task that waits for what it holds itself gets `selfDeadlock` instead of
-///   hanging. If `isReentrant`, a scope inside of another on the same path and client, in the same tree of tasks, gets
-///   the same hold, which ends with the last of the scopes; by handle it still is an error. Scopes side by side, as in
-///   the tasks of a group, take turns: two of them never run at the same time.
-/// - **Lock-delay**: if you set one, a hold that ends without a release (its session ends, its window closes, its node
-///   is removed) makes the next holder wait this long, because writes of the lost holder may still arrive. This is for
-///   resources that cannot check tokens (Chubby, 2.4). It costs one more request for each acquire. The delay counts
-///   from the moment at which somebody first finds that the holder has gone, by the leaders' clocks, and for clients
-///   that waited then by their own clock. Only a leader's clock that jumps forward shortens it. Clients of other
+/// - **Not reentrant** by default: a task that waits for a lock that it already holds gets `selfDeadlock` instead of
+///   hanging. With `isReentrant`, nested scopes with the same path and client in one task tree share a hold, which ends
+///   with the last scope. A nested `acquire` is still an error. Sibling scopes, such as those in a task group, run one
+///   at a time.
+/// - **Lock-delay**: if you set one, a hold that ends without a release (its session ends, its window lapses or its
+///   node is deleted) makes the next holder wait this long, because writes of the lost holder may still arrive. This is
+///   for resources that cannot check tokens (Chubby, 2.4). It costs one more request for each acquire. The delay starts
+///   when a contender first notices that the holder is gone. Clients that were already waiting measure it on their own
+///   clock, and later ones on the leader's. Only a leader's clock that jumps forward shortens it. Clients of other
 ///   libraries do not wait.
 /// - **Source**: ZooKeeper's recipe for locks; Curator's layout.
 public struct DistributedLock: Sendable {
-    /// Who gets the lock next.
+    /// The order in which waiters get the lock.
     public enum Order: Hashable, Sendable {
         /// First in, first out; a release wakes one waiter.
         case fair
-        /// Whoever creates the one node first; a release wakes all waiters. The simplest form, best with little
-        /// contention.
+        /// The first client to create the single lock node wins, and a release wakes all waiters. This is the simplest
+        /// form, and works best with little contention.
         case firstCome
     }
 
@@ -49,12 +51,12 @@ public struct DistributedLock: Sendable {
     ///
     /// - Parameters:
     ///   - client: the session that contends.
-    ///   - path: the node below which contenders queue; for nothing else.
-    ///   - order: who is next; all clients of one path must use the same order, or `badArguments` is thrown.
+    ///   - path: the node below which contenders queue. Do not use it for anything else.
+    ///   - order: which waiter is next. All clients of one path must use the same order, or `badArguments` is thrown.
     ///   - identity: what others see in ``contenders(limit:)``, such as a host name.
-    ///   - isReentrant: whether scopes inside of each other share one hold.
-    ///   - lockDelay: how long the next holder waits if a hold of this value ends without a release; fair order only,
-    ///     at most an hour.
+    ///   - isReentrant: whether nested scopes share one hold.
+    ///   - lockDelay: how long the next holder waits if a hold acquired here ends without a release. It requires the
+    ///     fair order, and is at most an hour.
     ///   - acl: the access control list of the nodes that this lock creates.
     public init(
         _ client: any SessionSource, at path: String, order: Order = .fair, identity: String = "",
@@ -97,7 +99,7 @@ public struct DistributedLock: Sendable {
         return try await grant.hold.scope { try await body(grant) }
     }
 
-    /// Runs the body if nobody holds the lock and returns its result; returns `nil` at once if somebody does.
+    /// Runs the body and returns its result if the lock is free. Returns `nil` at once if the lock is taken.
     public func tryWithLock<R>(
         _ body: (LockGrant) async throws -> R
     ) async throws -> R? {
@@ -130,12 +132,12 @@ public struct DistributedLock: Sendable {
             .init(after: timeout, on: sessions.runtime), report: onPosition.map { PositionReport($0) })
     }
 
-    /// Waits for the lock until a moment.
+    /// Waits for the lock until `deadline`.
     public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
         try await acquire(timeout: deadline - .now)
     }
 
-    /// Takes the lock if nobody holds it. Otherwise returns `nil` and leaves nothing behind.
+    /// Takes the lock if it is free. Otherwise returns `nil` and leaves no node behind.
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
     ///
@@ -144,7 +146,7 @@ public struct DistributedLock: Sendable {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }
 
-    /// Who holds and who waits, in order; of a first-come lock only the holder is known.
+    /// Returns the holder and the waiters, in order. For a first-come lock it returns only the holder.
     public func contenders(
         limit: Int = Contenders.defaultListLimit
     ) async throws(ZooKeeperError) -> [Contender] {
@@ -184,10 +186,10 @@ public struct DistributedLock: Sendable {
             .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock")
     }
 
-    /// The scope around this one whose hold it may share.
+    /// The enclosing scope in which the calling task already holds this lock, if the lock is reentrant.
     private var outerScope: HeldScope? { isReentrant ? TaskHolds.exclusive(under: path, of: sessions.session) : nil }
 
-    /// Runs the body under the hold of a scope around this one; `nil` if that has ended meanwhile.
+    /// Runs the body under the hold of an enclosing scope. Returns `nil` if that hold has ended in the meantime.
     private func share<R>(
         _ hold: Hold, _ body: (LockGrant) async throws -> R
     ) async throws -> R? {

@@ -21,13 +21,13 @@
 /// }
 /// ```
 ///
-/// Keep one guard for each protected thing. It has no lock of its own, so use it in the same transaction or actor as the
+/// Keep one guard for each protected thing. It is not thread-safe, so use it in the same transaction or actor as the
 /// data. Store ``highest`` with the data whenever it changes, because a guard that forgets protects nothing.
 public struct FenceGuard: Hashable, Sendable, Codable {
     /// The highest token admitted so far; `nil` before the first.
     public private(set) var highest: FencingToken?
 
-    /// Takes up where a stored guard left off.
+    /// Creates a guard. Pass the stored value of ``highest`` to restore a guard after a restart.
     public init(highest: FencingToken? = nil) { self.highest = highest }
 
     /// Admits a token that is at least the highest seen and remembers it; throws for an older one and changes nothing.
@@ -41,11 +41,11 @@ public struct FenceGuard: Hashable, Sendable, Codable {
 
 /// A read or write that came with the token of a holder that has been overtaken by a newer one.
 public struct StaleToken: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The token that came.
+    /// The token that was rejected.
     public let token: FencingToken
     /// The highest token seen before.
     public let highest: FencingToken
 
-    /// A sentence for people.
+    /// A readable message that names both tokens.
     public var description: String { "fencing token \(token) is older than \(highest)" }
 }

@@ -1,6 +1,7 @@
 public import ConclaveCore
 
-/// A number that grows from grant to grant: give it to whatever a hold protects, so that late writes can be refused.
+/// A number that increases with each grant. Pass it to the resource that a lock protects, so that the resource can
+/// reject late writes of earlier holders.
 ///
 /// Record it in the storage before the first read, and send it with every write; ``FenceGuard`` explains why.
 ///
@@ -12,13 +13,13 @@ public struct FencingToken: RawRepresentable, Hashable, Sendable {
     /// The number. For a token that an ensemble has given, `Int64(rawValue)` fits a signed 64-bit column.
     public let rawValue: UInt64
 
-    /// Takes the number, as a resource received it.
+    /// Creates a token from its number, for example one that a resource received with a request.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The token of a node created by this transaction.
     public init(_ zxid: Zxid) { rawValue = UInt64(bitPattern: zxid.rawValue) }
 
-    /// The transaction that made the grant.
+    /// The zxid of the transaction that created the holder's node.
     package var zxid: Zxid { Zxid(rawValue: Int64(bitPattern: rawValue)) }
 }
 

@@ -1,24 +1,24 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A lock that is or was held, as ``DistributedLock``, ``ReadWriteLock``, ``MultiLock`` and ``DistributedSemaphore`` return it.
+/// A current or past hold of a ``DistributedLock``, ``ReadWriteLock``, ``MultiLock`` or ``DistributedSemaphore``.
 ///
-/// It ends once: by ``release()``, by loss, or when the last reference to it goes, which releases it in the background.
-/// After its end it never becomes held again. What ends a hold, and when this side can know, is on the page
-/// "What ends a hold".
+/// A grant ends exactly once: by ``release()``, by loss, or when this object is deallocated, which releases it in the
+/// background. It is never held again afterwards. The page "What ends a hold" explains the causes of a loss, and when
+/// the client learns of them.
 public final class LockGrant: Sendable {
-    /// What is held.
+    /// How a lock is held.
     public enum Mode: Hashable, Sendable {
-        /// Nobody else holds.
+        /// No other contender holds the lock.
         case exclusive
-        /// Others may share; nobody holds exclusively.
+        /// Other contenders may hold the lock too, but none holds it exclusively.
         case shared
     }
 
     private let first: Hold
-    /// In a scope the grant stays the same when its mode changes.
+    /// The current hold. A downgrade inside a scope replaces the hold, while the grant stays the same object.
     package var hold: Hold { first.latest }
-    /// Whether a scope around the one that it was given to holds, and gives up.
+    /// Whether the grant belongs to an inner scope of a reentrant lock, so that an outer scope releases the hold.
     private let isNested: Bool
 
     init(_ hold: Hold, isNested: Bool) {
@@ -47,17 +47,19 @@ public final class LockGrant: Sendable {
     /// The session that the node belongs to: always the client's own (S6).
     public var session: SessionID { hold.session }
 
-    /// Until this moment nobody else can hold. Each answer that confirms the session moves it forward.
+    /// The time until which no other client can take over the lock. Each reply that confirms the session extends it.
     ///
-    /// In the past once the hold window has lapsed. Assumes what S5 says of clocks and pauses.
+    /// It lies in the past once the hold window has lapsed. It relies on the assumptions about clocks and pauses in S5
+    /// of `docs/Safety.md`.
     public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
 
-    /// Whether it is held, as far as this client can know: neither released nor lost, and within the hold window.
+    /// Whether the lock is held, as far as this client can know: it is neither released nor lost, and the hold window
+    /// is open.
     ///
-    /// The answer can be out of date at once. What must not happen twice needs ``token`` or ``guarded(_:)``.
+    /// The result can be out of date immediately. Protect critical effects with ``token`` or ``guarded(_:)``.
     public var isHeld: Bool { hold.isHeld }
 
-    /// Why it was lost; `nil` while it is held and after a release, unless the release found that the node had been removed.
+    /// Why the lock was lost. It is `nil` while the lock is held, and after a release that found the node in place.
     public var loss: HoldLoss? { hold.loss }
 
     /// Waits for the end: returns the reason of a loss, or `nil` after a release. Throws if the waiting task is
@@ -67,8 +69,9 @@ public final class LockGrant: Sendable {
     /// (S9).
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
-    /// Waits until somebody asks the holder to give it up (``Contenders/requestRevocation(of:)``, Curator's `Revoker`):
-    /// returns `true` then, `false` if the hold ends first. Throws if the waiting task is cancelled.
+    /// Waits until another client asks the holder to release (``Contenders/requestRevocation(of:)``, or Curator's
+    /// `Revoker`), and returns `true`. Returns `false` if the hold ends first, and throws if the waiting task is
+    /// cancelled.
     ///
     /// The hold goes on until it is released. A request that came before this call counts too.
     ///
@@ -77,15 +80,16 @@ public final class LockGrant: Sendable {
         try await hold.waitForRevocation()
     }
 
-    /// What proves the hold to other processes; of several nodes, the first. See ``Sequencer``.
+    /// A proof of this hold that other processes can verify. For a hold with several nodes it covers the first; see
+    /// ``Sequencer``.
     public var sequencer: Sequencer { sequencers[0] }
 
-    /// One for each of ``paths``.
+    /// One sequencer for each node in ``paths``.
     public var sequencers: [Sequencer] { hold.sequencers }
 
     /// Sends operations that take effect, all or none, only if the lock is still held when they do (S3).
     ///
-    /// Exact under every pause, partition and clock, because the store itself checks the contender's node in the same
+    /// This is safe under any pause, partition or clock error, because the servers check the holder's node in the same
     /// transaction.
     ///
     /// - Returns: the result of each operation.
@@ -102,7 +106,7 @@ public final class LockGrant: Sendable {
     /// Returns when the node is gone. If the connection is lost first or the task is cancelled, the removal goes on in
     /// the background until it is done or the session is over; the grant counts as released at once in every case.
     ///
-    /// In a scope inside of another on the same reentrant lock it does nothing: the outermost scope gives up.
+    /// In a nested scope of a reentrant lock the call does nothing, because the outermost scope releases the lock.
     ///
     /// - Cost: one request.
     public func release() async {
@@ -117,10 +121,10 @@ public enum HoldLoss: Hashable, Sendable, CustomStringConvertible {
     case windowLapsed
     /// The session has expired, was closed or was refused.
     case sessionOver
-    /// Somebody removed the node that stood for the hold while the session lived.
+    /// The holder's node was deleted, for example by another client, while the session was alive.
     case nodeRemoved
 
-    /// A sentence for people.
+    /// A readable explanation of the loss.
     public var description: String {
         switch self {
         case .windowLapsed: "no server confirmed the session within the hold window"

@@ -8,17 +8,16 @@ public import ConclaveCore
 /// try await transfer.withLock { grant in try await move(fencingToken: grant.token) }
 /// ```
 ///
-/// - **Guarantee**: S1–S9 of the safety statement at each of the paths; one token for all. The hold ends when any of
-///   its nodes goes. Any number of multi-locks over the same paths, named in any order, cannot block each other for
-///   ever: they queue everywhere in one transaction, so of two of them one is first in every queue they share. That
-///   holds as long as a task takes all its locks by one multi-lock; one inside the scope of another can deadlock.
-/// - **Layout**: at each path the node of ``DistributedLock`` or ``ReadWriteLock``, so both, and Curator's and kazoo's
-///   locks, contend with it.
+/// - **Guarantee**: S1–S9 in `docs/Safety.md` at each path, with one token for all. The hold ends if any of its nodes
+///   is deleted. Multi-locks cannot deadlock with each other, in whatever order they name their paths: each joins all
+///   its queues in one transaction, so two of them have the same order in every shared queue. This requires a task to
+///   take all its locks with one multi-lock. Nested multi-locks can deadlock.
+/// - **Layout**: each path gets the node of a ``DistributedLock`` or ``ReadWriteLock``, so a multi-lock interoperates
+///   with those and with Curator's and kazoo's locks.
 /// - **Cancellation and deadline** end the wait at once; all nodes are removed in the background.
 /// - **Session loss**: as ``DistributedLock``.
 /// - **Cost**: see `docs/MultiLock.md`.
-/// - **Source**: atomic broadcast orders transactions totally; that no lower number can then come is ZooKeeper's
-///   recipe for locks.
+/// - **Source**: ZooKeeper's recipe for locks, and the total order of transactions that atomic broadcast provides.
 public struct MultiLock: Sendable {
     /// One of the locks, and how it is held.
     public struct Member: Hashable, Sendable {
@@ -41,7 +40,7 @@ public struct MultiLock: Sendable {
     private let identity: String
     private let acl: [ACL]
 
-    /// Locks that are exclusive; see ``init(_:_:identity:acl:)``.
+    /// Creates a multi-lock of exclusive locks at `paths`; see ``init(_:_:identity:acl:)``.
     public init(_ client: any SessionSource, at paths: [String], identity: String = "", acl: [ACL] = .clientDefault) {
         self.init(client, paths.map { .lock($0) }, identity: identity, acl: acl)
     }
@@ -67,7 +66,7 @@ public struct MultiLock: Sendable {
         try await withLock(timeout: timeout, onPosition: nil, body)
     }
 
-    /// The same, and tells the place in the queue while it waits.
+    /// Runs the body under all the locks, and reports the position in the queue to `onPosition` while it waits.
     public func withLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
         _ body: (LockGrant) async throws -> R
@@ -93,12 +92,13 @@ public struct MultiLock: Sendable {
         try await acquire(timeout: timeout, onPosition: nil)
     }
 
-    /// The same until a moment.
+    /// Waits for all the locks until `deadline`.
     public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
         try await acquire(timeout: deadline - .now)
     }
 
-    /// The same, and tells the place in that queue in which most are ahead; see ``DistributedLock/acquire(timeout:onPosition:)``.
+    /// Waits for all the locks, and reports the position in the queue that has the most contenders ahead; see
+    /// ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquire(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
         async throws(ZooKeeperError) -> LockGrant
     {
@@ -110,7 +110,7 @@ public struct MultiLock: Sendable {
         return LockGrant(hold)
     }
 
-    /// Takes all the locks if nobody holds or waits for any of them; else returns `nil` and leaves nothing behind.
+    /// Takes all the locks if none of them requires waiting. Otherwise returns `nil` and leaves no node behind.
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }

@@ -1,18 +1,18 @@
 import ConclaveClient
 import ConclaveCore
 
-/// One client's way to the front of several queues at the same time.
+/// One attempt to reach the front of several lock queues at the same time.
 ///
-/// One transaction queues at all of them. Transactions are in one order, so of two attempts one is before the other in
-/// every queue that they share: no circle of waiters can close, whatever locks they name. Then the attempt waits until
-/// it stands first everywhere, for one predecessor at a time.
+/// A single transaction creates a node in every queue. Transactions are totally ordered, so two attempts have the same
+/// order in all queues that they share, and they cannot deadlock. The attempt then waits for one predecessor at a time
+/// until it is first in every queue.
 final class MultiLockContender {
-    /// What there is of the attempt on the servers.
+    /// Which nodes the attempt has on the servers.
     private enum Standing {
         case nothing
-        /// The transaction has been sent: whatever it makes bears the id.
+        /// The transaction has been sent without a reply so far. Any nodes that it created have the attempt's id.
         case unknown
-        /// One node for each member, in their order.
+        /// The attempt has one node for each lock, in the order of `members`.
         case queued([ContenderName])
     }
 
@@ -22,11 +22,11 @@ final class MultiLockContender {
     private let report: PositionReport?
     private var id: AttemptID
     private var standing = Standing.nothing
-    /// For each member, children that only look like contenders.
+    /// For each lock, the children that only look like contenders.
     private var foreignNodes: [ForeignNodes]
     private var rounds = 0
 
-    /// - Parameter members: at least one; no path twice.
+    /// - Parameter members: the locks to acquire. There must be at least one, and their paths must be distinct.
     init(_ attempt: Attempt, _ members: [MultiLock.Member], identity: [UInt8], report: PositionReport?) {
         self.report = report
         self.attempt = attempt
@@ -38,12 +38,13 @@ final class MultiLockContender {
 
     private var client: ZooKeeperClient { attempt.client }
 
-    /// Waits until nobody is in the way in any of the queues. Nothing stays behind if it does not come to that.
+    /// Waits until the attempt is first in every queue. On any other exit its nodes are deleted.
     ///
-    /// - Returns: the own nodes and the transaction that made them; `nil` if a try has met somebody.
+    /// - Returns: the attempt's nodes and the zxid of their creation, or `nil` if a non-blocking attempt found a lock
+    ///   taken.
     func run() async throws(ZooKeeperError) -> (nodes: [HeldNode], czxid: Zxid)? {
         do throws(ZooKeeperError) {
-            // A try looks before it writes.
+            // A non-blocking attempt reads first, so that it writes nothing while a lock is taken.
             if attempt.isTry, isTaken(try await look()) { return nil }
             while true {
                 do throws(ZooKeeperError) {
@@ -51,7 +52,7 @@ final class MultiLockContender {
                     case .nothing: try await queue()
                     case .unknown: try find(in: try await look())
                     case .queued(let own):
-                        // Judged at once: the lists can be long, and are not kept by those who wait.
+                        // Evaluate the listings immediately, so that a waiter does not keep long lists in memory.
                         switch judge(own, try await look(with: own)) {
                         case .first(let czxid, let orphans, let mixed):
                             for path in mixed { try await FirstComeLock.refuseHolder(at: path, with: client) }
@@ -95,12 +96,12 @@ final class MultiLockContender {
         }
     }
 
-    // MARK: - Looking
+    // MARK: - Listing
 
     private struct Look {
-        /// For each member the names of the children that contend.
+        /// For each lock, the children's names without those that only look like contenders.
         var queues: [[String]]
-        /// The facts of the first own node.
+        /// The `Stat` of the attempt's node in the first queue.
         var first: Stat?
     }
 
@@ -132,7 +133,7 @@ final class MultiLockContender {
     private static func names(_ reading: ReadResult) throws(ZooKeeperError) -> [String] {
         switch reading {
         case .children(let names): return names
-        // Without the parent there is nobody below it.
+        // A missing parent counts as an empty queue.
         case .failed(let error) where error.code != .noNode: throw error
         case .failed, .data: return []
         }
@@ -144,19 +145,20 @@ final class MultiLockContender {
         }
     }
 
-    /// What a look says to the own nodes.
+    /// The attempt's place according to one listing of all queues.
     private enum Judgement {
-        /// Everywhere, with what lost holds have left there, and the paths at which a first-come lock may be held.
+        /// The attempt is first in every queue. The values are its token, the lock delays of lost holds, and the paths
+        /// at which a first-come lock may be held.
         case first(Zxid, [LockDelay.Orphan], mixed: [String])
-        /// In one of the queues, by the member's place.
+        /// The attempt must wait for this predecessor, in the queue with this index in `members`.
         case behind(ContenderName, Int)
-        /// Whoever stands in the way waits, directly or through others, for what this task tree itself holds; by the path.
+        /// The calling task already holds an earlier node of the lock at this path, so waiting would deadlock.
         case behindOwnHold(String)
         case gone
     }
 
     private func judge(_ own: [ContenderName], _ look: Look) -> Judgement {
-        // The others were made with the first, and belong to the same session (S6).
+        // One transaction created all the nodes, so it is enough to check the owner of the first.
         guard let first = look.first, first.ephemeralOwner == client.sessionID else { return .gone }
         tellPosition(own, look)
         let ownHolds = TaskHolds.names
@@ -215,7 +217,7 @@ final class MultiLockContender {
         standing = .queued(own)
     }
 
-    /// Finds out what the transaction has done whose answer was lost.
+    /// Looks for the attempt's id in the listings, to learn whether a transaction whose reply was lost has succeeded.
     private func find(in look: Look) throws(ZooKeeperError) {
         let mark = id.text
         let own = look.queues.compactMap { names in names.first { $0.contains(mark) }.flatMap(ContenderName.init) }
@@ -224,12 +226,12 @@ final class MultiLockContender {
         } else if own.count == members.count {
             standing = .queued(own)
         } else {
-            // It makes all or none: somebody has removed some.
+            // The transaction creates all nodes or none, so another client has deleted some of them.
             try beginAnew()
         }
     }
 
-    /// Waits until the one in the way has gone, or something has happened to the own node behind it.
+    /// Waits for an event on the predecessor or on the attempt's own node in the same queue.
     private func wait(for predecessor: ContenderName, _ place: Int, _ own: [ContenderName]) async throws(ZooKeeperError)
     {
         guard try await attempt.watchExists(node(predecessor, place)) != nil,
@@ -238,7 +240,7 @@ final class MultiLockContender {
         while try await attempt.wait(upTo: report?.interval) == nil { tellPosition(own, try await look(with: own)) }
     }
 
-    /// In the queue in which most are ahead.
+    /// Reports to the caller the position in the queue that has the most contenders ahead.
     private func tellPosition(_ own: [ContenderName], _ look: Look) {
         guard let report else { return }
         let positions = members.indices.compactMap { place -> QueuePosition? in
@@ -251,7 +253,7 @@ final class MultiLockContender {
 
     // MARK: - Leaving
 
-    /// Some of the nodes have gone while the session lives: gives the others up and queues again, under a new id.
+    /// Deletes the remaining nodes after another client has deleted some, and prepares to queue again under a new id.
     private func beginAnew() throws(ZooKeeperError) {
         withdraw()
         (standing, id) = (.nothing, id.next)
@@ -271,13 +273,13 @@ final class MultiLockContender {
             try await client.transaction(own.indices.map { .delete(node(own[$0], $0)) })
         } catch {
             guard error.code == .noNode else { throw error }
-            // Somebody has removed one of them, so the others go one by one.
+            // Another client has deleted one of the nodes, so delete the others one by one.
             withdraw()
         }
         standing = .nothing
     }
 
-    /// Removes in the background what there is, or may be, of the attempt (S7).
+    /// Deletes in the background all nodes that the attempt has created or may have created.
     private func withdraw() {
         switch standing {
         case .nothing: break

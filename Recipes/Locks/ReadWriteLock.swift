@@ -1,16 +1,16 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// A lock that many may hold for reading or one for writing.
+/// A lock that many clients may hold for reading, or one client for writing.
 ///
 /// Fair in the order of arrival: a reader that comes after a waiting writer waits behind it, so writers do not starve.
 ///
-/// - **Guarantee**: S1–S9 of the safety statement, with "lowest" read as "nobody before it that excludes it"; a
-///   reader's token is below that of every later writer.
+/// - **Guarantee**: S1–S9 in `docs/Safety.md`, where a contender holds if no earlier contender excludes it. A reader's
+///   token is lower than the token of every later writer.
 /// - **Layout**: `<path>/_c_<uuid>-__READ__<number>` and `…-__WRIT__<number>`, those of Curator's
 ///   `InterProcessReadWriteLock`. Any other sequential child counts as a writer, kazoo's `__rlock__` as a reader.
-/// - **Cancellation, deadline, session loss, self-deadlock**: as ``DistributedLock``. A task that holds for writing and
-///   asks to read waits for itself and is told so; use ``downgrade(_:)``.
+/// - **Cancellation, deadline, session loss, self-deadlock**: as for ``DistributedLock``. A task that holds the write
+///   lock and requests the read lock gets `selfDeadlock`; use ``downgrade(_:)`` instead.
 /// - **Cost**: see `docs/ReadWriteLock.md`.
 /// - **Source**: ZooKeeper's recipe for shared locks; Curator's layout.
 public struct ReadWriteLock: Sendable {
@@ -20,7 +20,7 @@ public struct ReadWriteLock: Sendable {
     ///
     /// - Parameters:
     ///   - client: the session that contends.
-    ///   - path: the node below which contenders queue; for nothing else.
+    ///   - path: the node below which contenders queue. Do not use it for anything else.
     ///   - identity: what others see in ``contenders(limit:)``.
     ///   - acl: the access control list of the nodes that this lock creates.
     public init(_ client: any SessionSource, at path: String, identity: String = "", acl: [ACL] = .clientDefault) {
@@ -37,7 +37,7 @@ public struct ReadWriteLock: Sendable {
         try await withReadLock(timeout: timeout, onPosition: nil, body)
     }
 
-    /// The same, and tells the place in the queue while it waits.
+    /// Runs the body under the read lock, and reports the position in the queue to `onPosition` while it waits.
     public func withReadLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
         _ body: (LockGrant) async throws -> R
@@ -54,7 +54,7 @@ public struct ReadWriteLock: Sendable {
         try await withWriteLock(timeout: timeout, onPosition: nil, body)
     }
 
-    /// The same, and tells the place in the queue while it waits.
+    /// Runs the body under the write lock, and reports the position in the queue to `onPosition` while it waits.
     public func withWriteLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
         _ body: (LockGrant) async throws -> R
@@ -71,7 +71,7 @@ public struct ReadWriteLock: Sendable {
         try await withUpgradableReadLock(timeout: timeout, onPosition: nil, body)
     }
 
-    /// The same, and tells the place in the queue while it waits.
+    /// Runs the body under an upgradable read lock, and reports the position in the queue while it waits.
     public func withUpgradableReadLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
         _ body: (LockGrant) async throws -> R
@@ -86,7 +86,7 @@ public struct ReadWriteLock: Sendable {
         return try await grant.hold.scope { try await body(grant) }
     }
 
-    /// Runs the body if nobody holds or waits and returns its result; else returns `nil` at once.
+    /// Runs the body under the write lock if the lock has no holder or waiter. Otherwise returns `nil` at once.
     public func tryWithWriteLock<R>(_ body: (LockGrant) async throws -> R) async throws -> R? {
         guard let grant = try await tryAcquireWrite() else { return nil }
         return try await grant.hold.scope { try await body(grant) }
@@ -94,40 +94,42 @@ public struct ReadWriteLock: Sendable {
 
     // MARK: - By handle
 
-    /// Waits until no writer is before it.
+    /// Waits for the read lock, which is granted when no writer is ahead in the queue.
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     public func acquireRead(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
         try await acquireRead(timeout: timeout, onPosition: nil)
     }
 
-    /// The same, and tells the place in the queue while it waits; see ``DistributedLock/acquire(timeout:onPosition:)``.
+    /// Waits for the read lock, and reports the position in the queue; see
+    /// ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquireRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.read, timeout: timeout, onPosition)
     }
 
-    /// The same until a moment.
+    /// Waits for the read lock until `deadline`.
     public func acquireRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
         try await acquireRead(timeout: deadline - .now)
     }
 
-    /// Waits until nobody is before it.
+    /// Waits for the write lock, which is granted when no contender is ahead in the queue.
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     public func acquireWrite(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
         try await acquireWrite(timeout: timeout, onPosition: nil)
     }
 
-    /// The same, and tells the place in the queue while it waits; see ``DistributedLock/acquire(timeout:onPosition:)``.
+    /// Waits for the write lock, and reports the position in the queue; see
+    /// ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquireWrite(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.write, timeout: timeout, onPosition)
     }
 
-    /// The same until a moment.
+    /// Waits for the write lock until `deadline`.
     public func acquireWrite(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
         try await acquireWrite(timeout: deadline - .now)
     }
@@ -137,50 +139,50 @@ public struct ReadWriteLock: Sendable {
         try await contenders.acquire(.read, patience: .once, deadline: .never, as: "read lock").map(LockGrant.init)
     }
 
-    /// Takes the lock for writing if nobody holds or waits; else returns `nil` and leaves nothing behind.
+    /// Takes the write lock if the lock has no holder or waiter. Otherwise returns `nil` and leaves no node behind.
     public func tryAcquireWrite() async throws(ZooKeeperError) -> LockGrant? {
         try await contenders.acquire(.write, patience: .once, deadline: .never, as: "write lock").map(LockGrant.init)
     }
 
     // MARK: - Changing the mode
 
-    /// Waits until no writer is before it, and holds for reading with the right to become the writer.
+    /// Waits until no writer is ahead, and takes the read lock with the right to upgrade it to the write lock.
     ///
-    /// It stands in the queue as a writer that may read already: it reads together with the readers before it, those
-    /// that come later wait until it has decided. So nothing can come between its reading and its writing, and two of
-    /// them do not wait for each other. It decides by ``upgrade(_:timeout:)``, by ``downgrade(_:)``, which lets the
-    /// readers behind it in, or by releasing. In ``contenders(limit:)`` it does not count as a holder while readers are
-    /// before it.
+    /// An upgradable reader queues as a writer, but reads together with the readers ahead of it. Later contenders wait,
+    /// so no write can come between its read and its write, and two upgradable readers cannot deadlock. The holder
+    /// continues with ``upgrade(_:timeout:)``, with ``downgrade(_:)``, which admits the readers behind it, or with a
+    /// release. ``contenders(limit:)`` does not show it as a holder while readers are ahead of it.
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     public func acquireUpgradableRead(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
         try await acquireUpgradableRead(timeout: timeout, onPosition: nil)
     }
 
-    /// The same, and tells the place in the queue while it waits; see ``DistributedLock/acquire(timeout:onPosition:)``.
+    /// Waits for an upgradable read lock, and reports the position in the queue; see
+    /// ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquireUpgradableRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.write, isShared: true, timeout: timeout, onPosition)
     }
 
-    /// The same until a moment.
+    /// Waits for an upgradable read lock until `deadline`.
     public func acquireUpgradableRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant
     {
         try await acquireUpgradableRead(timeout: deadline - .now)
     }
 
-    /// Waits until the readers before an upgradable one have gone; then its grant holds for writing, with the same
+    /// Waits until all earlier readers have released, and turns an upgradable grant into a write lock with the same
     /// token.
     ///
-    /// Until then, and if it throws for another reason than `holdLost`, it goes on to hold for reading.
+    /// The grant remains a read lock during the wait, and after any error other than `holdLost`.
     ///
     /// - Parameters:
     ///   - grant: an upgradable grant.
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    /// - Throws: `deadlineExceeded`, `cancelled`, `selfDeadlock` if the task tree itself reads before it, `holdLost`;
-    ///   `badArguments` for a grant that is not upgradable.
-    /// - Cost: one request if nobody reads; two watches and a listing for each reader that is waited for.
+    /// - Throws: `deadlineExceeded`, `cancelled` or `holdLost`; `selfDeadlock` if the calling task is itself one of the
+    ///   earlier readers; `badArguments` for a grant that is not upgradable.
+    /// - Cost: one request if there are no other readers, plus two watches and a listing for each awaited reader.
     public func upgrade(_ grant: LockGrant, timeout: Duration? = nil) async throws(ZooKeeperError) {
         let isTry = timeout.map { $0 <= .zero } ?? false
         let isDone = try await contenders.upgrade(
@@ -195,18 +197,18 @@ public struct ReadWriteLock: Sendable {
     /// get in and no writer overtakes (the defect of CURATOR-621). The token stays the writer's, so that it remains
     /// below those of later writers.
     ///
-    /// The grant of a scope is changed and returned: it holds for reading until the body ends. A grant by handle is released,
-    /// and a new one is returned.
+    /// Inside a scope, the same grant is returned, and holds for reading until the body ends. A grant from an `acquire`
+    /// method is released, and a new grant is returned.
     ///
     /// - Throws: `holdLost` if the hold had ended; `badArguments` for a grant that is not for writing at this path;
-    ///   else what the transaction throws, with nothing changed, or, if the outcome is unknown, with both holds given
-    ///   up, which is a loss for a scope.
+    ///   otherwise the transaction's error. A rejected transaction changes nothing. If the outcome is unknown, the lock
+    ///   is given up entirely, which a scope sees as a loss.
     /// - Cost: one request.
     public func downgrade(_ grant: LockGrant) async throws(ZooKeeperError) -> LockGrant {
         try await contenders.downgrade(grant)
     }
 
-    /// Who holds and who waits, in order.
+    /// Returns the holders and the waiters, in order.
     public func contenders(
         limit: Int = Contenders.defaultListLimit
     ) async throws(ZooKeeperError) -> [Contender] {

@@ -1,7 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// What proves a hold to other processes, which can check it themselves: Chubby's sequencer.
+/// A proof of a hold that other processes can verify for themselves, like Chubby's sequencer.
 ///
 /// A holder sends ``description`` along with its requests; the receiver asks the ensemble whether the hold lasts
 /// (``isValid(using:)``), or makes its own writes to the ensemble depend on it (``checks(using:)``). A receiver that
@@ -15,9 +15,10 @@ public struct Sequencer: Hashable, Sendable {
     public let node: String
     /// The hold's fencing token.
     public let token: FencingToken
-    /// How it is held.
+    /// Whether the lock is held exclusively or shared.
     public let mode: LockGrant.Mode
-    /// The version of the parent under which the node stands for this hold, where one name serves all holds.
+    /// The parent's version that identifies this hold of a first-come lock, where all holders use the same node name.
+    /// It is `nil` for other locks.
     let parentVersion: Int32?
 
     init(node: String, token: FencingToken, mode: LockGrant.Mode, parentVersion: Int32?) {
@@ -30,9 +31,9 @@ public struct Sequencer: Hashable, Sendable {
     /// The path of the lock, from the ensemble's root.
     public var path: String { NodePath(node).parent?.text ?? "/" }
 
-    /// Whether the hold lasts: its node exists, as far as the leader knew when it was asked.
+    /// Returns whether the holder's node still exists, after a sync with the ensemble's leader.
     ///
-    /// An answer is old as soon as it is given; exact are ``checks(using:)`` and comparing tokens.
+    /// The result can be out of date immediately. For a guarantee, use ``checks(using:)`` or compare tokens.
     ///
     /// - Throws: `badArguments` if the client's chroot does not contain the node; else what the requests throw.
     /// - Cost: 2 requests.
@@ -86,7 +87,7 @@ extension Sequencer: LosslessStringConvertible {
         node = String(words[3])
     }
 
-    /// The text to send along.
+    /// The text form of the sequencer, which a holder sends with its requests.
     public var description: String {
         let version = parentVersion.map { String($0) } ?? "-"
         return "\(mode == .exclusive ? "exclusive" : "shared") \(token) \(version) \(node)"
@@ -94,7 +95,7 @@ extension Sequencer: LosslessStringConvertible {
 }
 
 extension Sequencer: Codable {
-    /// Reads the text.
+    /// Decodes a sequencer from its text form.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         let text = try container.decode(String.self)
@@ -104,7 +105,7 @@ extension Sequencer: Codable {
         self = sequencer
     }
 
-    /// Writes the text.
+    /// Encodes the sequencer as its text form.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(description)
@@ -112,7 +113,7 @@ extension Sequencer: Codable {
 }
 
 extension Hold {
-    /// One for each node.
+    /// One sequencer for each of the hold's nodes.
     var sequencers: [Sequencer] {
         addDependent()
         let version: Int32? = if case .underVersion(let version) = removal { version } else { nil }

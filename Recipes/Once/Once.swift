@@ -3,7 +3,8 @@ public import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 
-/// Work that one of all replicas does, such as a migration. The others wait for its end, and later ones see that it is done.
+/// Work that only one of many replicas should do, such as a migration. Concurrent callers wait until it is done, and
+/// later callers skip it.
 ///
 /// ```swift
 /// try await Once(client, at: "/migrations/v42").run { grant in
@@ -11,16 +12,16 @@ import RecipeLayouts
 /// }
 /// ```
 ///
-/// - **Guarantee**: ``run(timeout:_:)`` returns only when the work is recorded as done, and no body begins after that. If a body
-///   throws, is cancelled or loses its turn, the next caller tries, with a higher token. So the work must bear being begun
-///   again, even if all of it had been done.
-/// - **Layout**: a ``DistributedLock`` at `<path>/runners`, and the persistent node `<path>/done` with the identity of who has
-///   done it. Delete that node to have the work done again.
+/// - **Guarantee**: ``run(timeout:_:)`` returns only when the work is recorded as done, and no body begins after that.
+///   If a body throws, is cancelled or loses its lock, the next caller tries with a higher token. So the work must be
+///   safe to repeat, even after it has completed.
+/// - **Layout**: a ``DistributedLock`` at `<path>/runners`, and the persistent node `<path>/done` with the identity of
+///   the process that did the work. Delete that node to have the work done again.
 /// - **Cancellation and deadline** end the wait at once.
 /// - **Session loss**: as ``DistributedLock``. The record stays.
 /// - **Cost**: see `docs/Once.md`.
 public struct Once: Sendable {
-    /// Who does the work, and who waits.
+    /// The lock queue of the callers. Its holder does the work.
     package let runners: Contenders
     private let path: String
 
@@ -31,7 +32,7 @@ public struct Once: Sendable {
     ///
     /// - Parameters:
     ///   - client: the session that waits and works.
-    ///   - path: the node of this piece of work; for nothing else. Give each version of a migration its own.
+    ///   - path: the node reserved for this piece of work. Give each version of a migration its own path.
     ///   - identity: what others see of this process, such as a host name.
     ///   - acl: the access control list of the nodes that are created.
     public init(_ client: any SessionSource, at path: String, identity: String = "", acl: [ACL] = .clientDefault) {
@@ -39,15 +40,16 @@ public struct Once: Sendable {
         runners = Contenders(client, at: Self.runnersPath(path), identity: identity, acl: acl)
     }
 
-    /// Returns when the work is done: by the body, by another caller meanwhile, or before.
+    /// Runs the body unless another caller has completed the work or completes it first. Returns when the work is done.
     ///
     /// - Parameters:
-    ///   - timeout: how long to wait for servers and other callers at most; `nil` waits without a limit, zero does not wait.
-    ///   - body: does the work, as that of ``DistributedLock/withLock(timeout:onPosition:_:)``. If it was cancelled the work
-    ///     is not done, even if it returns.
-    /// - Returns: whether this call has done it.
-    /// - Throws: what the body throws; `holdLost` if the turn ended first; `deadlineExceeded`, `cancelled`, or what a request
-    ///   threw. If the body had returned, the work may have been recorded all the same: the next call tells.
+    ///   - timeout: how long to wait for servers and other callers; `nil` waits without a limit, zero does not wait.
+    ///   - body: does the work, like the body of ``DistributedLock/withLock(timeout:onPosition:_:)``. If it is
+    ///     cancelled, the work does not count as done, even if the body returns.
+    /// - Returns: whether this call did the work.
+    /// - Throws: the body's error; `holdLost` if the lock was lost first; `deadlineExceeded`, `cancelled`, or a
+    ///   request's error. If the body had returned, the work may still have been recorded, which the next call will
+    ///   show.
     @discardableResult
     public func run(timeout: Duration? = nil, _ body: (LockGrant) async throws -> Void) async throws -> Bool {
         guard let grant = try await turn(timeout: timeout) else { return false }
@@ -61,28 +63,29 @@ public struct Once: Sendable {
                 isRecorded = true
             }
         } catch {
-            // A turn that ends after the record takes nothing back.
+            // Once the work is recorded as done, losing the lock does not matter.
             guard isRecorded else { throw error }
         }
         return true
     }
 
-    /// Whether the work is done. No record is missed that was made before the call. Cost: one request.
+    /// Returns whether the work is done. The result reflects every completion before the call. It costs one request.
     public func isDone() async throws(ZooKeeperError) -> Bool {
         try await sessions.ask { client throws(ZooKeeperError) in
             try isRecord(await client.exists(donePath, consistency: .latest))
         }
     }
 
-    // MARK: - Its two halves
+    // MARK: - The two steps of a run
 
-    /// Waits until this caller is to do the work; `nil` when it is done.
+    /// Waits for the lock under which this caller does the work. Returns `nil` if the work is already done.
     package func turn(timeout: Duration?) async throws(ZooKeeperError) -> LockGrant? {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         while try await !isRecorded(sessions, by: deadline) {
             guard let hold = try await compete(by: deadline) else { return nil }
             do throws(ZooKeeperError) {
-                // In the session that has seen its predecessor go, and so whatever that has recorded.
+                // Check again on the session that got the lock. It has seen the predecessor's release, so it also sees
+                // any record that the predecessor wrote.
                 if try await isRecorded(hold.client, by: deadline) {
                     hold.abandon()
                     return nil
@@ -97,7 +100,7 @@ public struct Once: Sendable {
         return nil
     }
 
-    /// Records that the work is done, if the turn still lasts then. Waits for the answer also in a task that is cancelled.
+    /// Records that the work is done, provided that the lock is still held. A cancelled task still waits for the reply.
     package func record(under grant: LockGrant) async throws(ZooKeeperError) {
         let hold = grant.hold
         try await hold.client.runToEnd { () async throws(ZooKeeperError) in
@@ -105,7 +108,7 @@ public struct Once: Sendable {
                 do throws(ZooKeeperError) {
                     _ = try await hold.guarded([.create(donePath, runners.identity, acl: runners.acl)])
                 } catch let error where error.code == .nodeExists {
-                    // An answer was lost.
+                    // An earlier try, whose reply was lost, has already created the record.
                 }
             }
         }
@@ -116,7 +119,7 @@ public struct Once: Sendable {
 
     // MARK: - Private
 
-    /// The parent of another recipe's nodes is no record.
+    /// Returns whether the `done` node exists. Throws if that node is merely the parent of another recipe's nodes.
     private func isRecord(_ node: Stat?) throws(ZooKeeperError) -> Bool {
         guard node?.isOnlyParent == true else { return node != nil }
         throw ZooKeeperError(
@@ -133,7 +136,8 @@ public struct Once: Sendable {
         }
     }
 
-    /// Waits for the lock; `nil` if the work is done first. So nobody waits for a runner that is paused after that.
+    /// Waits for the lock, or returns `nil` as soon as the work is recorded. Callers therefore do not wait for a holder
+    /// that stalls between its record and its release.
     private func compete(by deadline: Deadline) async throws(ZooKeeperError) -> Hold? {
         if deadline.isImmediate {
             let hold = try await runners.acquire(.lock, patience: .once, deadline: .never, as: "once")
@@ -144,7 +148,7 @@ public struct Once: Sendable {
         let result = await Scope.run { () async throws(ZooKeeperError) in
             try await runners.acquire(.lock, patience: .wait, deadline: deadline, as: "once")
         } until: { () async throws(CancellationError) in
-            // Whatever ends this wait, the queue meets it too.
+            // An error can be ignored here, because the concurrent wait for the lock fails for the same reason.
             (try? await untilRecorded()) != nil && done.fire(())
         }
         if case .failure = result, done.value != nil { return nil }

@@ -14,24 +14,25 @@ import RecipeLayouts
 /// - **Guarantee**: at no zxid do more leases exist than the limit that was in force when the newest of them was
 ///   given. First come, first served; tokens grow from grant to grant. What S3 and S5–S9 of the safety statement say
 ///   of a lock's hold is true of a lease.
-/// - **Limit**: a number that all clients are given alike, or a node, which can be changed at any time: a raise lets
-///   waiters in at once, a cut takes no lease away.
-/// - **Layout**: that of Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is the queue,
+/// - **Limit**: either a fixed number that all clients must agree on, or a node that can be changed at any time.
+///   Raising the limit admits waiters at once, and lowering it revokes no lease.
+/// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is the queue,
 ///   `<path>/leases/_c_<uuid>-lease-<n>` a lease; all ephemeral, the identity as data. The limit's node holds four
 ///   bytes, big-endian, as Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
 /// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither.
 /// - **Cost**: see `docs/Semaphores.md`.
-/// - **Source**: Curator's layout; one transaction in the place of a lease that waits.
+/// - **Source**: Curator's layout. Curator creates a lease and then waits, whereas this recipe waits and then takes its
+///   leases in one transaction.
 public struct DistributedSemaphore: Sendable {
     let sessions: any SessionSource
     private let plan: SemaphorePlan
 
-    /// A semaphore whose limit every client knows.
+    /// Creates a semaphore with a fixed limit.
     ///
     /// - Parameters:
     ///   - client: the session that contends.
-    ///   - path: the node below which queue and leases are kept; for nothing else. It is made when it is first needed.
+    ///   - path: the node reserved for the queue and the leases. It is created when it is first needed.
     ///   - limit: how many leases there are; every client of the path must give the same number.
     ///   - identity: what others see in ``contenders(limit:)``.
     ///   - acl: the access control list of the nodes that this semaphore creates.
@@ -45,7 +46,7 @@ public struct DistributedSemaphore: Sendable {
     ///
     /// - Parameters:
     ///   - client: the session that contends.
-    ///   - path: the node below which queue and leases are kept; for nothing else.
+    ///   - path: the node reserved for the queue and the leases.
     ///   - limitPath: the node of the limit, outside of `path/locks` and `path/leases`.
     ///   - initialLimit: what is written there if there is no such node yet.
     ///   - identity: what others see in ``contenders(limit:)``.
@@ -81,7 +82,7 @@ public struct DistributedSemaphore: Sendable {
         try await withLease(permits: permits, timeout: timeout, onPosition: nil, body)
     }
 
-    /// The same, and tells the place in the queue while it waits.
+    /// Runs the body under the leases, and reports the position in the queue to `onPosition` while it waits.
     public func withLease<R>(
         permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
         _ body: (LockGrant) async throws -> R
@@ -113,15 +114,15 @@ public struct DistributedSemaphore: Sendable {
         try await acquire(permits: permits, timeout: timeout, onPosition: nil)
     }
 
-    /// The same until a moment.
+    /// Waits for leases until `deadline`.
     public func acquire(permits: Int = 1, until deadline: ContinuousClock.Instant) async throws(ZooKeeperError)
         -> LockGrant
     {
         try await acquire(permits: permits, timeout: deadline - .now)
     }
 
-    /// The same, and tells the place in the queue while it waits; see ``DistributedLock/acquire(timeout:onPosition:)``. Ahead are
-    /// those who wait before it, and the leases that it lacks.
+    /// Waits for leases, and reports the position in the queue; see ``DistributedLock/acquire(timeout:onPosition:)``.
+    /// The number ahead counts the earlier waiters plus the leases that must be returned first.
     public func acquire(permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
         async throws(ZooKeeperError) -> LockGrant
     {
@@ -134,14 +135,14 @@ public struct DistributedSemaphore: Sendable {
         return LockGrant(hold)
     }
 
-    /// Takes leases if nobody waits and enough are free; otherwise returns `nil` and leaves nothing behind.
+    /// Takes leases if no client is waiting and enough are free. Otherwise returns `nil` and leaves no node behind.
     public func tryAcquire(permits: Int = 1) async throws(ZooKeeperError) -> LockGrant? {
         try await hold(permits, patience: .once, deadline: .never).map(LockGrant.init)
     }
 
     // MARK: - Limit
 
-    /// The limit. If it is kept in a node: what the node contains now, or what the first acquire would write there.
+    /// Returns the limit. For a limit in a node, that is the node's value, or the initial limit if it has none yet.
     public func currentLimit() async throws(ZooKeeperError) -> Int {
         switch plan.limit {
         case .fixed(let limit): return limit
@@ -155,7 +156,7 @@ public struct DistributedSemaphore: Sendable {
         }
     }
 
-    /// Changes a shared limit for everybody: a raise lets waiters in at once, a cut takes no lease away.
+    /// Changes a shared limit for all clients. Raising it admits waiters at once, and lowering it revokes no lease.
     ///
     /// - Throws: `badArguments` if the limit is fixed; else what the write throws.
     public func setLimit(_ limit: Int32) async throws(ZooKeeperError) {
@@ -165,11 +166,11 @@ public struct DistributedSemaphore: Sendable {
         _ = try await LastingNode(sessions.session, at: path, acl: plan.acl).put(SharedLimit.encode(limit))
     }
 
-    // MARK: - Looking on
+    // MARK: - Observing
 
-    /// Who has leases, then who waits, each in the order of arrival; one entry for each lease.
+    /// Returns one entry for each lease and then one for each waiter, both in the order of arrival.
     ///
-    /// - Parameter limit: how many of each kind to read.
+    /// - Parameter limit: the maximum number of leases, and of waiters, to read.
     public func contenders(limit: Int = Contenders.defaultListLimit) async throws(ZooKeeperError) -> [Contender] {
         var holders = try await Contenders(sessions, at: plan.leases).list(limit: limit)
         let waiters = try await Contenders(sessions, at: plan.locks).list(limit: limit)

@@ -2,13 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Reads kazoo's `Semaphore`, in which Conclave does not compete.
+/// Reads the state of a kazoo `Semaphore`. Conclave can inspect such a semaphore, but cannot acquire it.
 package enum KazooSemaphore {
-    /// Who has leases, then who waits; `nil` if the path is no such semaphore.
+    /// Returns the holders of leases and then the waiters, or `nil` if `path` is not a kazoo semaphore.
     ///
     /// - Parameters:
     ///   - leases: the children of the path.
-    ///   - limit: how many of each kind to read.
+    ///   - limit: the maximum number of leases, and of waiters, to read.
     package static func contenders(
         at path: String, leases: [String], _ client: ZooKeeperClient, limit: Int
     ) async throws(ZooKeeperError) -> [Contender]? {

@@ -1,34 +1,33 @@
 import ConclaveClient
 import ConclaveCore
 
-/// One client's way to leases of a semaphore.
+/// One attempt to acquire leases of a semaphore.
 ///
 /// ```
-/// path/locks/_c_<id>-lock-<n>      the queue; whoever is first may take leases
-/// path/leases/_c_<id>-lease-<n>    one for each lease that is out; n is the number that its owner had in the queue
+/// path/locks/_c_<id>-lock-<n>      the queue; only its first contender may take leases
+/// path/leases/_c_<id>-lease-<n>    one node for each lease; n is the number that its owner had in the queue
 /// ```
 ///
-/// The first in the queue looks how many leases are out. If there is room, one transaction takes its node out of the
-/// queue and creates its leases; else it watches the leases, as the only one of all who wait, and the limit if that is
-/// a node. So only the first client in the queue can take leases, and the number that it has counted cannot have grown
-/// when its transaction takes effect.
+/// The first contender counts the existing leases. If enough are free, one transaction deletes its queue node and
+/// creates its leases. Otherwise it watches the leases, and the limit if that is stored in a node. Only the first
+/// contender can take leases, so their number cannot grow between the count and the transaction.
 final class SemaphoreContender {
-    /// Leases that were got.
+    /// The leases that the attempt has acquired.
     struct Leases {
         let paths: [String]
-        /// The transaction that created them: the fencing token.
+        /// The zxid of the transaction that created the leases, which is the fencing token.
         let czxid: Zxid
     }
 
-    /// What there is of the attempt on the servers.
+    /// Which nodes the attempt has on the servers.
     private enum Standing {
         case nothing
-        /// A write has been sent: whatever it makes bears the id.
+        /// A write has been sent without a reply so far. Any nodes that it created have the attempt's id.
         case unknown
         case queued(ContenderName)
-        /// Nobody is before it, and that stays so while its node is there.
+        /// The attempt's node is first in the queue, and stays first for as long as it exists.
         case first(ContenderName)
-        /// A try has given up.
+        /// A non-blocking attempt has given up and deleted its node.
         case left
     }
 
@@ -41,12 +40,12 @@ final class SemaphoreContender {
     private var rounds = 0
     private let watcher: PredecessorWatcher
     private var leaseParents: ParentGuess
-    /// Whether the servers have refused a receipt.
+    /// Whether the servers have rejected a receipt for the next waiter, so that later transactions omit it.
     private var hasBeenRefused = false
-    /// The leases and the limit, if they have been asked for behind a listing of the queue.
+    /// The pending reads of the leases and the limit, if they were sent together with the first listing of the queue.
     private var asked: SemaphoreState.Questions?
 
-    /// - Parameter permits: how many leases it wants, all or none.
+    /// - Parameter permits: how many leases to acquire, all or none.
     init(_ attempt: Attempt, _ plan: SemaphorePlan, permits: Int, report: PositionReport?) {
         self.report = report
         self.attempt = attempt
@@ -59,12 +58,12 @@ final class SemaphoreContender {
 
     private var client: ZooKeeperClient { attempt.client }
 
-    /// Waits for the leases. Nothing else stays behind, whatever comes of it.
+    /// Waits for the leases. Whatever the outcome, the attempt leaves no other node behind.
     ///
-    /// - Returns: `nil` if a try has found somebody in the queue, or too few leases.
+    /// - Returns: `nil` if a non-blocking attempt found another contender in the queue, or too few free leases.
     func run() async throws(ZooKeeperError) -> Leases? {
         do throws(ZooKeeperError) {
-            // A try looks before it writes.
+            // A non-blocking attempt reads first, so that it writes nothing while the semaphore is busy.
             if attempt.isTry, try await !look().isFree(for: permits) { return nil }
             while true {
                 do throws(ZooKeeperError) {
@@ -86,9 +85,9 @@ final class SemaphoreContender {
 
     private func node(_ name: ContenderName) -> String { NodePath.text(of: name.text, below: plan.locks) }
 
-    /// Looks once, and does what that asks for.
+    /// Reads the semaphore's state once, and then takes the leases, waits or gives up. Returns any leases that it got.
     private func advance(_ own: ContenderName) async throws(ZooKeeperError) -> Leases? {
-        // Judged at once: the lists can be long, and are not kept by those who wait.
+        // Evaluate the listings immediately, so that a waiter does not keep long lists in memory.
         switch try await look(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
         case .free(let limitVersion):
             guard try await attempt.isWindowOpen(), let leases = try await take(own, limitVersion) else { return nil }
@@ -106,9 +105,11 @@ final class SemaphoreContender {
         return nil
     }
 
-    // MARK: - Looking
+    // MARK: - Reading the state
 
-    /// - Parameter first: the own node if it is known to be the first: then the queue is not listed.
+    /// Reads the queue, the leases and the limit, and creates the limit's node if it is missing.
+    ///
+    /// - Parameter first: the attempt's node if it is known to be first, in which case the queue is not listed.
     private func look(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphoreState {
         while true {
             var pipeline = Pipeline(client)
@@ -134,7 +135,7 @@ final class SemaphoreContender {
         }
     }
 
-    /// The same, and tells the position.
+    /// Reads the semaphore's state, and reports the position of `own` to the caller.
     private func look(from own: ContenderName) async throws(ZooKeeperError) -> SemaphoreState {
         let picture = if case .first = standing { try await look(first: own) } else { try await look() }
         if let report, let position = picture.position(of: own, wanting: permits) { report.tell(position) }
@@ -150,12 +151,12 @@ final class SemaphoreContender {
                 _ = try await node.create(bytes)
                 return
             }
-            // The queue has made it, or another recipe below it.
+            // Write the initial limit only if the node is an empty parent, created for the queue or for another recipe.
             guard found.isOnlyParent else { return }
             try await node.keep(found)
             _ = try await node.write(bytes, version: 0)
         } catch let error where [.nodeExists, .badVersion, .noNode].contains(error.code) {
-            // Somebody else was faster, or a container has gone.
+            // Another client wrote the limit first, or the servers deleted the empty container. The caller reads again.
         }
     }
 
@@ -172,7 +173,7 @@ final class SemaphoreContender {
             if !error.isOutcomeUnknown { standing = .nothing }
             throw error
         }
-        // Those of a create that has missed its parent: leases count only if they were read behind the queue.
+        // Discard reads that have no matching listing. The count of leases is valid only if it is read after the queue.
         if !watcher.hasPendingListing { asked = nil }
         guard let name = ContenderName(NodeName(ofNodeAt: made.path).text) else {
             throw ZooKeeperError(.protocolViolation, path: made.path)
@@ -181,7 +182,7 @@ final class SemaphoreContender {
         if case .queued = standing, !watcher.hasPendingListing { try await wait(name, behind: nil) }
     }
 
-    /// Takes a node in the queue as ours if this session owns it (S6).
+    /// Adopts a queue node if this session owns it. Otherwise the attempt starts again under a new id.
     private func accept(_ name: ContenderName, _ stat: Stat?) throws(ZooKeeperError) {
         guard stat?.ephemeralOwner == client.sessionID else { return try beginAnew() }
         guard name.isInRange else {
@@ -191,16 +192,16 @@ final class SemaphoreContender {
         standing = .queued(name)
     }
 
-    /// One transaction: out of the queue, into the leases, and only if the limit is still what was seen.
+    /// Deletes the queue node and creates the leases in one transaction, provided that the limit has not changed.
     ///
-    /// - Returns: `nil` if the servers have refused it, for a reason that a new look shows.
+    /// - Returns: `nil` if the servers rejected the transaction and the caller should read the state again.
     private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
         let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
         let notifier = watcher.shortcuts?.granted(node(own), isFirst: true)
         let receipt = hasBeenRefused ? [] : notifier?.receipt(isLate: false) ?? []
         var operations = receipt + [.delete(node(own))]
         operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
-        // Tells the facts of the first lease, which the create in a transaction does not.
+        // This write returns the first lease's `Stat`, which a create inside a transaction does not.
         operations.append(.setData(leases[0], plan.identity))
         if let limitVersion, case .shared(let path, _) = plan.limit {
             operations.append(.check(path, version: limitVersion))
@@ -232,7 +233,7 @@ final class SemaphoreContender {
         throw ZooKeeperError(.protocolViolation, path: plan.leases)
     }
 
-    /// Finds out what a write has done whose answer was lost.
+    /// Looks for nodes with the attempt's id after a lost reply. Returns the leases if they were created.
     private func find() async throws(ZooKeeperError) -> Leases? {
         let (leases, queued) = try await look().nodes(of: id)
         if let lease = leases.first {
@@ -242,7 +243,7 @@ final class SemaphoreContender {
             {
                 return Leases(paths: paths, czxid: stat.czxid)
             }
-            // The transaction creates all of them or none: somebody has removed some.
+            // The transaction creates all leases or none, so another client has deleted some of them.
             withdraw()
             try beginAnew()
         } else if let own = queued.min() {
@@ -256,9 +257,9 @@ final class SemaphoreContender {
 
     // MARK: - Waiting
 
-    /// Waits until the one in the way has gone, or something has happened to the own node.
+    /// Waits for an event on the predecessor or on the attempt's own node.
     private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
-        // A look that fails is left out.
+        // The periodic read only refreshes the reported position, so a failure is ignored.
         let isFirst = try await watcher.wait(own, behind: other) { _ = try? await look(from: own) }
         if isFirst { standing = .first(own) }
     }
@@ -276,12 +277,13 @@ final class SemaphoreContender {
             if limit - taken < permits { try await wait(own) }
         } catch {
             guard error.code == .noNode else { throw error }
-            // What is missing cannot be watched. The next look makes the limit, if it is that.
+            // A missing node cannot be watched this way, so create the leases' parent. The next read creates a missing
+            // limit.
             try await attempt.makeParents(plan.leases)
         }
     }
 
-    /// Waits until a watch fires; the own node is watched too.
+    /// Watches the attempt's own node as well, and waits until any of the attempt's watches fires.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
         guard try await watcher.watchOwnNode(node(own)) else { return standing = .queued(own) }
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await look(from: own) }
@@ -289,7 +291,7 @@ final class SemaphoreContender {
 
     // MARK: - Leaving
 
-    /// The own node has gone while the session lives: queues again, under a new id.
+    /// Prepares to queue again under a new id, after another client has deleted the attempt's node.
     private func beginAnew() throws(ZooKeeperError) {
         (standing, id) = (.nothing, id.next)
         try countRound(plan.locks)
@@ -307,7 +309,7 @@ final class SemaphoreContender {
         standing = .left
     }
 
-    /// Removes in the background what there is, or may be, of the attempt (S7).
+    /// Deletes in the background all nodes that the attempt has created or may have created.
     private func withdraw() {
         switch standing {
         case .nothing, .left: break

@@ -2,13 +2,14 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Where a semaphore is, what it makes there, and the names of its nodes.
+/// The settings of a semaphore, and the paths of its nodes.
 struct SemaphorePlan: Sendable {
-    /// Where it is written how many leases may be out.
+    /// Where the maximum number of leases is defined.
     enum Limit: Sendable {
-        /// In every client's program: all must say the same.
+        /// Each client passes the limit itself, and all clients must pass the same number.
         case fixed(Int)
-        /// In a node of four bytes, which is made with this value if it is missing.
+        /// The limit is stored as four bytes in the node at this path, which is created with the initial value if it is
+        /// missing.
         case shared(String, initially: Int32)
     }
 
@@ -20,10 +21,10 @@ struct SemaphorePlan: Sendable {
     var locks: String { SemaphoreChild.locks.path(below: path) }
     var leases: String { SemaphoreChild.leases.path(below: path) }
 
-    /// The node in the queue, without its number.
+    /// Returns the path of an attempt's queue node, without the sequence number that the server appends.
     func queueNode(of attempt: AttemptID) -> String { locks + "/_c_\(attempt.text)-lock-" }
 
-    /// So many leases of an attempt whose node in the queue has this number.
+    /// Returns the paths of `count` leases for an attempt whose queue node has the sequence number `number`.
     func leaseNodes(_ count: Int, of attempt: AttemptID, number: Int32) -> [String] {
         let padded = ContenderName.digits(of: number)
         return (0..<count).map { place in

@@ -3,20 +3,20 @@ import ConclaveCore
 
 /// The queue, the leases and the limit of a semaphore, read in this order.
 struct SemaphoreState {
-    /// Where somebody in the queue stands.
+    /// The situation of one contender in the semaphore's queue.
     enum Place: Equatable {
-        /// First, and enough leases are left; with the version of the limit's node, if it is in one.
+        /// The contender is first, and enough leases are free. The value is the version of the limit's node, if any.
         case free(limitVersion: Int32?)
-        /// Somebody comes before, this one directly.
+        /// The contender must wait for this direct predecessor.
         case behind(ContenderName)
-        /// First, but too few leases are left.
+        /// The contender is first, but too few leases are free.
         case full
-        /// The same, and it stays so if everybody else gives theirs back: the own task has the others.
+        /// The contender is first, but its own task holds so many leases that enough can never become free.
         case blocked
         case gone
     }
 
-    /// The requests for the leases and, if it is a node, the limit.
+    /// The pending reads of the leases, and of the limit if it is stored in a node.
     struct Questions {
         private let plan: SemaphorePlan
         private let leases: Pending<Children>
@@ -28,7 +28,7 @@ struct SemaphoreState {
             if case .shared(let path, _) = plan.limit { limit = pipeline.data(at: path) }
         }
 
-        /// See ``SemaphoreState/init(queue:leases:limit:of:)``.
+        /// Waits for the replies and combines them with the queue. Returns `nil` if the limit's node has no value yet.
         func picture(with queue: [String]) async throws(ZooKeeperError) -> SemaphoreState? {
             // Servers remove the parents of the queue and of the leases when they are empty.
             try SemaphoreState(
@@ -42,7 +42,7 @@ struct SemaphoreState {
     private let limit: Int
     private let limitVersion: Int32?
 
-    /// `nil` if the limit is in a node that is missing, or is only a parent so far.
+    /// Returns `nil` if the limit's node is missing, or exists only as an empty parent of other nodes.
     init?(queue: [String], leases: [String], limit node: NodeData?, of plan: SemaphorePlan) throws(ZooKeeperError) {
         self.queue = queue
         self.leases = leases
@@ -54,7 +54,7 @@ struct SemaphoreState {
         }
     }
 
-    /// Whether nobody waits, and so many leases are left.
+    /// Whether the queue is empty and at least `permits` leases are free.
     func isFree(for permits: Int) -> Bool {
         limit - leases.count >= permits && !queue.contains { ContenderName($0) != nil }
     }
@@ -66,19 +66,20 @@ struct SemaphoreState {
         guard let place = QueuePlace(of: own, isShared: false, among: queue) else { return .gone }
         if let predecessor = place.predecessor { return .behind(predecessor) }
         if limit - leases.count >= permits { return .free(limitVersion: limitVersion) }
-        // A limit in a node may be raised.
+        // Only a fixed limit can cause a self-deadlock, because a limit in a node may still be raised.
         let isBlocked = limitVersion == nil && limit - leases.count { ownHolds.contains($0) } < permits
         return isBlocked ? .blocked : .full
     }
 
-    /// Ahead are those who wait before it, and the leases that it lacks.
+    /// Returns the position of `own`. The number ahead counts the earlier waiters plus the leases that must be returned
+    /// first.
     func position(of own: ContenderName, wanting permits: Int) -> QueuePosition? {
         QueuePlace(of: own, isShared: false, among: queue).map {
             QueuePosition(ahead: $0.ahead + max(0, leases.count + permits - limit), total: leases.count + queue.count)
         }
     }
 
-    /// What bears the id of an attempt: leases, and nodes in the queue.
+    /// Returns the leases and the queue nodes that have an attempt's id in their names.
     func nodes(of id: AttemptID) -> (leases: [ContenderName], queued: [ContenderName]) {
         let mark = id.text
         func marked(_ names: [String]) -> [ContenderName] {

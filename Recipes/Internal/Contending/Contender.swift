@@ -1,26 +1,26 @@
 import ConclaveClient
 public import ConclaveCore
 
-/// A client that holds or waits, as its node shows it.
+/// A client that holds a lock or waits for it, as described by its node.
 public struct Contender: Hashable, Sendable {
-    /// The name that it has given itself: the text in its node's data; may be empty.
+    /// The name that the client has given itself, which is the text in its node. It may be empty.
     public let identity: String
-    /// Its place among all contenders: 0 is the first. Readers behind other readers hold at places above 0.
+    /// The contender's place in the queue, starting at 0. A reader behind other readers can hold at a place above 0.
     public let position: Int
-    /// Whether it shares the lock with others (a reader).
+    /// Whether the contender shares the lock with others, as a reader does.
     public let isShared: Bool
-    /// Whether it holds now: nobody for whom it must wait is before it.
+    /// Whether the contender holds the lock now, because no earlier contender excludes it.
     public let isHolder: Bool
-    /// Since when it has been in the queue: milliseconds since 1970, by the leader's clock.
+    /// When the contender joined the queue, in milliseconds since 1970 by the clock of the ensemble's leader.
     public let sinceMilliseconds: Int64
-    /// The session that its node belongs to.
+    /// The session that owns the contender's node.
     public let session: SessionID
-    /// The fencing token of its hold, when it holds or once it will.
+    /// The fencing token with which the contender holds, or will hold.
     public let token: FencingToken
-    /// The path of its node.
+    /// The path of the contender's node.
     public let path: String
 
-    /// Whether it has been asked to give up what it holds. The request replaces its identity.
+    /// Whether another client has asked this contender to release. The request overwrites ``identity``.
     public var isAskedToGiveUp: Bool { identity.utf8.elementsEqual(Revocation.message) }
 }
 
@@ -33,7 +33,7 @@ extension Contender {
             token: token ?? FencingToken(node.stat.czxid), path: path)
     }
 
-    /// As an entry of a semaphore, where the place in the folder does not say who holds.
+    /// Returns a copy for a semaphore's list, where the caller supplies the position and whether the contender holds.
     func asLease(holds: Bool, position: Int) -> Contender {
         Contender(
             identity: identity, position: position, isShared: true, isHolder: holds,

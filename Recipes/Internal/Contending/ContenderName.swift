@@ -1,7 +1,7 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The name of a node that contends for something, taken apart.
+/// The parsed name of a node in the queue of a lock or an election.
 ///
 /// ```
 /// _c_1f0e…-lock-0000000042        exclusive, Curator's protected form and ours
@@ -11,20 +11,21 @@ import RecipeLayouts
 /// 7ac3…__rlock__0000000046        shared, kazoo's
 /// ```
 ///
-/// Whatever ends in a sequence number contends, whatever stands before the number, so that clients of other libraries
-/// with other prefixes are respected. What is not known to be shared is exclusive: the safe side.
+/// Any name that ends in a sequence number is a contender's, whatever its prefix, so that clients of other libraries
+/// are respected. To be safe, a name that is not known to be shared counts as exclusive.
 package struct ContenderName: Hashable, Sendable {
     /// The whole name, without the path.
     package let text: String
     /// The number that the server appended; negative when the parent's 32-bit counter has overflowed.
     package let sequence: Int32
-    /// Whether others that are shared may hold at the same time.
+    /// Whether the name is a reader's, which may hold together with other readers.
     package let isShared: Bool
 
     /// Reads a child's name; `nil` if it has no sequence number and so does not contend.
     package init?(_ text: String) {
         var name = text
-        // In place: whoever waits judges the whole queue, and an array for every name was most of what that took.
+        // Parse without copying. Each waiter parses the whole queue, and an array for each name would dominate that
+        // cost.
         guard let parts = name.withUTF8(Self.split) else { return nil }
         self.text = text
         sequence = parts.sequence
@@ -34,9 +35,9 @@ package struct ContenderName: Hashable, Sendable {
     /// Whether the node belongs to a candidate of a ``MasterElection`` or of Curator's `LeaderLatch`.
     package var isCandidate: Bool { text.dropLast(10).hasSuffix(ContenderKind.latch.mark) }
 
-    /// The last sequence number that an attempt accepts: a million below the end of the parent's counter.
+    /// The highest sequence number that an attempt accepts, one million below the maximum of the parent's counter.
     ///
-    /// Beyond the end a newcomer's number would be negative and sort before the holder's.
+    /// After an overflow, a new contender's number would be negative and would sort before the holder's.
     package static let lastSequence = SequentialName.lastNumber
 
     /// Whether an attempt may use a node with this sequence number.
@@ -48,7 +49,7 @@ package struct ContenderName: Hashable, Sendable {
         return ZooKeeperError(.sequenceExhausted, path: path, message: message)
     }
 
-    /// A number that is not negative, as servers append it.
+    /// Formats a non-negative sequence number as the servers do, padded with zeros to ten digits.
     static func digits(of sequence: Int32) -> String {
         let digits = String(sequence)
         return String(repeating: "0", count: max(0, 10 - digits.utf8.count)) + digits
@@ -76,7 +77,7 @@ package struct ContenderName: Hashable, Sendable {
         return (value, isShared(name[..<start]))
     }
 
-    /// Whether what stands before the number says so.
+    /// Whether the part of the name before the number ends in Curator's or kazoo's mark for a reader.
     private static func isShared(_ prefix: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
         ends(prefix, ContenderMarks.read) || ends(prefix, ContenderMarks.kazooRead)
     }
@@ -95,11 +96,11 @@ extension ContenderName: Comparable {
     }
 }
 
-/// What a contender asks for.
+/// What a contender asks for: an exclusive lock, either side of a read/write lock, or leadership (`latch`).
 package enum ContenderKind: Sendable {
     case lock, read, write, latch
 
-    /// What stands between the id and the number in the name of its node.
+    /// The text between the id and the sequence number in the name of the contender's node.
     var mark: String {
         switch self {
         case .lock: ContenderMarks.lock.description

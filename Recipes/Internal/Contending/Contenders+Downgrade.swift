@@ -2,8 +2,8 @@ import ConclaveClient
 import ConclaveCore
 
 extension Contenders {
-    /// Replaces a contender that stands as an exclusive one and holds, if only for reading, by a shared one with the
-    /// same number, in one transaction.
+    /// Replaces the node of a writer or an upgradable reader with a reader's node of the same sequence number, in one
+    /// transaction.
     func downgrade(_ grant: LockGrant) async throws(ZooKeeperError) -> LockGrant {
         let old = grant.hold
         let name = try exclusiveName(
@@ -11,19 +11,21 @@ extension Contenders {
         let attempt = AttemptID(drawnBy: old.client)
         let number = ContenderName.digits(of: name.sequence)
         let newPath = node("_c_\(attempt.text)-\(ContenderKind.read.mark)\(number)")
-        // The token stays: a new one would be above those of the writers that wait already, and so of later grants (S2).
+        // Keep the old token. A new one would exceed the tokens of the waiting writers, which are granted later.
         let new = try await old.change(
             to: HeldNode(parent: path, path: newPath, isShared: true),
             by: .create(newPath, identity, mode: .ephemeral, acl: acl))
         return grant.hold === new ? grant : LockGrant(new)
     }
 
-    /// The name of a hold's node, if that stands in this queue as an exclusive one and the hold lasts.
+    /// Returns the name of the hold's node. Throws unless the hold is live, belongs to this client and has an exclusive
+    /// node in this queue.
     private func exclusiveName(of hold: Hold, or refusal: String) throws(ZooKeeperError) -> ContenderName {
         guard hold.parent.isSameNode(as: path), let name = ContenderName(NodeName(ofNodeAt: hold.path).text),
             !name.isShared
         else { throw ZooKeeperError(.badArguments, path: hold.path, message: refusal) }
-        // Before the hold is confirmed: if its session has been replaced, it is over.
+        // Compare the sessions before confirming the hold, so that an expired and replaced session is reported as a
+        // lost hold rather than as another client's grant.
         let isOwn = hold.client === sessions.session
         try hold.confirm()
         guard isOwn else {
@@ -32,8 +34,8 @@ extension Contenders {
         return name
     }
 
-    /// Waits until nobody is before a reader that stands in the queue as a writer; then it holds exclusively. `false`
-    /// if a try has found others.
+    /// Waits until no node precedes an upgradable reader, and then makes its hold exclusive. Returns `false` if a
+    /// non-blocking attempt finds earlier readers.
     func upgrade(
         _ grant: LockGrant, patience: AttemptPatience, deadline: Deadline
     ) async throws(ZooKeeperError) -> Bool {
@@ -48,7 +50,7 @@ extension Contenders {
             }
         } catch {
             if error.code == .holdLost { hold.lose(.nodeRemoved) }
-            // Whatever else went wrong, the caller must not take itself for a reader.
+            // If the hold has ended, report that instead of the other error, so that the caller does not go on reading.
             try hold.confirm()
             throw error
         }
@@ -58,7 +60,8 @@ extension Contenders {
         return true
     }
 
-    /// Returns when nobody is before the own node, which stays whatever goes wrong; `false` if a try has found others.
+    /// Waits until no node precedes `own`, which is never deleted here, even after an error. Returns `false` if a
+    /// non-blocking attempt finds earlier readers.
     private func waitForReaders(
         before own: ContenderName, heldByTask others: Set<NodeName>, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {

@@ -1,7 +1,7 @@
 public import ConclaveClient
 public import ConclaveCore
 
-/// The clients that compete for one thing with sequential nodes below one path. All lock-like recipes are built on it.
+/// The queue of clients that compete for a lock or for leadership, with sequential nodes below one path.
 ///
 /// Every child whose name ends in a sequence number is a contender, whatever comes before the number, so clients of
 /// Curator and kazoo count too. This type only reads; ``DistributedLock``, ``ReadWriteLock`` and ``MasterElection``
@@ -15,7 +15,7 @@ public struct Contenders: Sendable {
     /// The default limit of ``list(limit:)``.
     public static let defaultListLimit = RecipeLimits.listedContenders.value
 
-    /// Looks at the contenders below `path`.
+    /// Creates a view of the contenders below `path`.
     public init(_ client: any SessionSource, at path: String) {
         self.init(client, at: path, identity: "", acl: .clientDefault)
     }
@@ -27,10 +27,10 @@ public struct Contenders: Sendable {
         self.acl = acl
     }
 
-    /// Who holds and who waits, in the order in which they will hold; empty if the path does not exist.
+    /// Returns the holders and waiters in the order in which they will hold. The list is empty if the path does not
+    /// exist.
     ///
-    /// The list is already old when it arrives: any of them may have gone, and those that went while it was taken are
-    /// missing from it.
+    /// The list may be out of date when it arrives. Contenders that leave while it is being read are omitted.
     ///
     /// - Parameter limit: how many to read, from the front of the queue.
     /// - Cost: one request for the names and one for each hundred contenders.
@@ -49,10 +49,11 @@ public struct Contenders: Sendable {
             rest = rest.dropFirst(chunk.count)
             let answers = try await client.read(chunk.map { .data(node($0.text)) })
             for (name, answer) in zip(chunk, answers) {
-                // What belongs to no session is none, but another recipe's node whose name ends in a number.
+                // A node that is not ephemeral is not a contender, but another recipe's node whose name ends in a
+                // number.
                 guard case .data(let node) = answer, node.stat.isOfSession else { continue }
                 if contenders.isEmpty { firstSequence = name.sequence }
-                // Curator gives the read lock of a writer the writer's number.
+                // When a Curator writer also takes the read lock, both of its nodes have the same sequence number.
                 let isHolder = name.sequence == firstSequence || name.isShared && onlySharedBefore
                 if !name.isShared { onlySharedBefore = false }
                 let token =
@@ -72,8 +73,8 @@ public struct Contenders: Sendable {
 
     /// Asks a holder to give up what it holds; the holder decides whether and when it does.
     ///
-    /// Its grant's ``LockGrant/revocationRequested()`` returns, as does the listener of Curator's `makeRevocable`. The
-    /// request takes the place of the identity in the lists. For a first-come lock it asks whoever holds it.
+    /// The holder's ``LockGrant/revocationRequested()`` returns, or the listener of Curator's `makeRevocable` is
+    /// called. The request overwrites the holder's identity. For a first-come lock it reaches the current holder.
     ///
     /// The leader of an election does not listen for the request. A candidate's node is left alone if the write could
     /// stall a `LeaderLatch` of Curator's behind it.

@@ -2,14 +2,15 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// Work without an end that one of several processes does while the others stand by, in the queue of a lock.
+/// Runs a long-lived job in one of several processes, while the others stand by in the queue of a lock.
 enum Duty {
-    /// Does the work whenever this process holds the lock. Returns when the task is cancelled, or after `closing`.
+    /// Runs `work` whenever this process holds the lock. Returns when the task is cancelled or `closing` has fired.
     ///
     /// - Parameters:
-    ///   - standingBy: runs beside each wait for the lock, and is cancelled with it.
-    ///   - work: is cancelled when the hold is lost; returns by itself after `closing`, or to let the next one serve.
-    /// - Throws: what the work throws for another reason than a loss; why there is no session.
+    ///   - standingBy: runs during each wait for the lock, and is cancelled when the wait ends.
+    ///   - work: is cancelled if the hold is lost. It must return after `closing`, and may return earlier to let
+    ///     another process take over.
+    /// - Throws: an error of `work` that was not caused by losing the hold, or the reason why there is no session.
     static func serve(
         among contenders: Contenders, as recipe: String, until closing: OneShot<Void>,
         standingBy: (@Sendable () async -> Void)? = nil, _ work: (Hold) async throws -> Void
@@ -25,7 +26,8 @@ enum Duty {
         }
     }
 
-    /// Waits for something; `nil` if `closing` or the task's cancellation came first.
+    /// Runs `wait`, and cancels it when `closing` fires. Returns `nil` if that or the task's cancellation interrupted
+    /// it.
     static func unless<R, Failure: Error>(
         _ closing: OneShot<Void>, beside companion: (@Sendable () async -> Void)? = nil,
         _ wait: () async throws(Failure) -> R
@@ -40,19 +42,21 @@ enum Duty {
         return try result.get()
     }
 
-    /// Whether a body has thrown because it is being stopped: by cancellation, or by the shutdown that `closing` tells of.
+    /// Returns whether a body threw `error` because of cancellation or a graceful shutdown, rather than because it
+    /// failed.
     ///
-    /// A body that watches the same shutdown may be the first to hear of it, so `closing` is waited for a moment.
+    /// A body that observes the same shutdown may notice it before `closing` fires, so this waits briefly for
+    /// `closing`.
     ///
-    /// - Parameter closing: `nil` if there is no graceful end.
+    /// - Parameter closing: the signal of the shutdown, or `nil` if the call has no graceful shutdown.
     static func isStop(_ error: any Error, _ closing: OneShot<Void>?, on runtime: any ClientRuntime) async -> Bool {
         guard !Task.isCancelled, let closing, error.isCancellation else { return Task.isCancelled }
-        // Ends early when there is an answer.
+        // The sleep ends early if `closing` fires or the task is cancelled, and the next line checks both.
         _ = try? await unless(closing) { try await runtime.sleep(for: RecipeLimits.lastAnswer) }
         return Task.isCancelled || closing.value != nil
     }
 
-    /// Runs a body that is told when something else has ended.
+    /// Runs `body` with a signal that fires when `end` returns. The body is not cancelled.
     static func closing<Failure: Error>(
         at end: @escaping @Sendable () async throws -> Void, _ body: (OneShot<Void>) async throws(Failure) -> Void
     ) async throws(Failure) {
@@ -60,7 +64,7 @@ enum Duty {
         try await Scope.run { () async throws(Failure) in
             try await body(closing)
         } until: { () async throws(CancellationError) in
-            // However it ends, it has ended.
+            // An error from `end` fires the signal just as a return does.
             try? await end()
             closing.fire(())
             return false

@@ -2,10 +2,12 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Those who contend for one ephemeral node: the first to create it holds, the others watch it go and try again.
+/// A lock that is a single ephemeral node. The client that creates the node holds the lock, and the others wait for its
+/// deletion and try again.
 ///
-/// The simple form: no queue and so no order, and every release wakes all who wait. Uncontended it costs one request to
-/// get and one to give up, if this session was the last to hold; else the parent is read first (``FirstComeParent``).
+/// There is no queue, so the lock is not fair and every release wakes all waiters. Without contention, acquiring and
+/// releasing cost one request each if this session was the last holder. Otherwise the parent is read first
+/// (``FirstComeParent``).
 struct FirstComeLock: Sendable {
     /// The sessions, path, identity and ACL with which to compete.
     let contenders: Contenders
@@ -16,10 +18,11 @@ struct FirstComeLock: Sendable {
 
     static let nodeName = ContenderMarks.firstComeName
 
-    /// The node that all compete for.
+    /// The path of the node that all contenders try to create.
     var lockPath: String { NodePath.text(of: Self.nodeName, below: path) }
 
-    /// For fair contenders that have found a child of that name: throws if it is a holder's.
+    /// Throws if a first-come lock is held at `path`. Fair contenders call this when they see a child named
+    /// ``nodeName``.
     static func refuseHolder(at path: String, with client: ZooKeeperClient) async throws(ZooKeeperError) {
         if try await client.exists(NodePath.text(of: nodeName, below: path))?.isOfSession == true {
             throw mixedOrders(at: path)
@@ -33,13 +36,13 @@ struct FirstComeLock: Sendable {
         )
     }
 
-    /// A claim that succeeded.
+    /// The result of a successful claim, which is the transaction that creates the lock node and writes the parent.
     private struct Claim {
-        /// The parent's facts under it: its `mzxid` is the transaction that made the claim, and so the fencing token.
+        /// The parent's `Stat` after the claim. Its `mzxid` is the zxid of the claim, and so the fencing token.
         let parent: Stat
     }
 
-    /// Competes until it holds; `nil` only if `patience` is `.once` and somebody holds.
+    /// Waits for the lock. Returns `nil` only if `patience` is `.once` and the lock is taken.
     func acquire(
         patience: AttemptPatience, deadline: Deadline, as recipe: String
     ) async throws(ZooKeeperError) -> Hold? {
@@ -54,7 +57,7 @@ struct FirstComeLock: Sendable {
         }
     }
 
-    /// Who holds, if anybody does. Cost: one request.
+    /// Returns the current holder, or `nil` if the lock is free. It costs one request.
     func holder() async throws(ZooKeeperError) -> Contender? {
         let node = try await sessions.ask { client throws(ZooKeeperError) in
             try await client.dataIfPresent(at: lockPath)
@@ -65,7 +68,7 @@ struct FirstComeLock: Sendable {
     // MARK: - Competing
 
     private func compete(_ id: AttemptID, _ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
-        // Once a claim has been sent, until it is certain that there is none of ours.
+        // This is true from the moment a claim is sent until the claim is known to have failed.
         var mayHold = false
         let parent = FirstComeParent(attempt: attempt)
         var isStale = false
@@ -90,7 +93,7 @@ struct FirstComeLock: Sendable {
                     if try await attempt.isWindowOpen() { return claim }
                 } catch {
                     if isClaiming, !error.isOutcomeUnknown, !error.code.isWorthReconnecting { mayHold = false }
-                    // Somebody has held since the parent was seen, or it has gone.
+                    // The cached version is stale: another client has held the lock since, or the parent was deleted.
                     if isClaiming, error.code == .badVersion || error.code == .noNode {
                         isStale = true
                     } else {
@@ -108,7 +111,7 @@ struct FirstComeLock: Sendable {
         }
     }
 
-    /// Tries to create the node; `nil` if there is one.
+    /// Creates the lock node and writes the attempt's id into the parent. Returns `nil` if the node already exists.
     private func make(
         _ id: AttemptID, over version: Int32, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Claim? {
@@ -132,16 +135,17 @@ struct FirstComeLock: Sendable {
             throw ZooKeeperError(
                 .nodeExists, path: lockPath, message: "the node is not a lock: it is persistent, not ephemeral")
         }
-        // The path does not tell: there may be one like it on another cluster.
+        // Detect a self-deadlock by the node's owner and zxid, because the task may hold the same path on another
+        // ensemble.
         if TaskHolds.current.contains(where: { $0.hold.stands(for: stat) }) {
             throw ZooKeeperError(.selfDeadlock, path: path)
         }
-        // Now, so that the claim follows the release at once.
+        // Read the parent's version before waiting, so that the claim can be sent as soon as the holder releases.
         try await parent.read()
         _ = try await attempt.wait()
     }
 
-    /// The claim that an attempt has made, if it is the one that holds (S6); brings the server up to date before.
+    /// Syncs, and returns the current claim if this session made it with `id`. This resolves a lost reply.
     private func claim(of id: AttemptID, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Claim? {
         try await client.sync(path)
         guard let lock = try await client.exists(lockPath), lock.ephemeralOwner == client.sessionID else { return nil }

@@ -1,17 +1,19 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The node above that of a first-come lock. Each claim writes to it, so it must be no other recipe's.
+/// Manages the parent node of a first-come lock. Each acquisition (a *claim*) overwrites the parent's data, so the
+/// parent must not store another recipe's value.
 struct FirstComeParent {
-    /// What a session has last seen of it.
+    /// The state of the parent when this session last saw it.
     struct Sight: Sendable {
-        /// At this version its data was the lock's own: a claim under it overwrites nobody's value.
+        /// A data version at which the parent held only the lock's data. A claim at this version overwrites no user's
+        /// value.
         var version: Int32
-        /// How many children, other than the lock's node, had been made and removed when they were last looked at.
+        /// The number of creations and deletions of children other than the lock node, as of the last check.
         var otherChanges: Int32
     }
 
-    /// Its data until the first claim: a node that is made with data is no container.
+    /// The parent's data until the first claim. Creating it with data shows other clients that it is not a container.
     private static let firstData = Array("first-come lock".utf8)
 
     let attempt: Attempt
@@ -20,21 +22,21 @@ struct FirstComeParent {
     private var path: String { attempt.path }
     private var sights: KnownNodes.Table<Sight> { client.locals[KnownNodes.self].firstCome }
 
-    /// The version under which to claim: as it was last seen, else as it is. Makes the node if there is none.
+    /// Returns the parent's version for the next claim, from the cache or else by reading or creating the parent.
     func version() async throws(ZooKeeperError) -> Int32 {
         if let sight = sights[path] { return sight.version }
         return try await read()
     }
 
-    /// Reads the version anew.
+    /// Reads and caches the parent's version, creating the parent if it is missing.
     ///
-    /// - Throws: `badArguments` if the node holds a value.
+    /// - Throws: `badArguments` if the parent stores another recipe's value.
     @discardableResult
     func read() async throws(ZooKeeperError) -> Int32 {
         let lasting = LastingNode(client, at: path, acl: attempt.acl)
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
-                // Its version must never start anew.
+                // The version distinguishes holds, so the parent must never be deleted as a container and restart at 0.
                 let stat: Stat
                 if let node = try await client.dataIfPresent(at: path) {
                     try refuseValue(in: node)
@@ -46,7 +48,7 @@ struct FirstComeParent {
                 sights[path] = Sight(version: stat.version, otherChanges: sights[path]?.otherChanges ?? 0)
                 return stat.version
             } catch let error where error.code == .nodeExists || error.code == .noNode {
-                // Somebody else has made it, or a container has gone.
+                // Another client created the parent first, or the servers deleted it as an empty container. Try again.
             }
         }
         throw ZooKeeperError(.noNode, path: path, message: "the node was deleted repeatedly")
@@ -61,11 +63,13 @@ struct FirstComeParent {
                 + "use another path")
     }
 
-    /// Takes the facts that a claim has left. If other children have come or gone, it looks at them.
+    /// Caches the parent's version after a claim. If other children were created or deleted, it checks them and pins
+    /// the parent.
     ///
     /// - Throws: `badArguments` if a fair lock or election is in use at the path.
     func claimed(_ stat: Stat) async throws(ZooKeeperError) {
-        // Each claim writes once and makes a child; each before it has been removed.
+        // Each claim writes the parent once and creates one child, and all earlier lock nodes have been deleted. So
+        // claims account for `2 * version - 1` changes of the children.
         var changes = stat.cversion &- (2 &* stat.version &- 1)
         if changes != sights[path]?.otherChanges ?? 0 {
             let names = try await client.children(of: path).names

@@ -2,22 +2,23 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Tells contenders from nodes that only look like some: below `/locks/customers` there may be `/locks/customers/0000004711`,
-/// which is another lock and stays.
+/// Identifies the children of a lock that look like contenders but are not. For example, `/locks/customers/0000004711`
+/// may be a separate lock below the lock `/locks/customers`, and waiting for its deletion could take forever.
 ///
-/// Whatever ends in a number contends, so that other libraries are respected. Names of the usual forms are believed; the
-/// others are looked at once: who contends goes with a session.
+/// Names in Curator's and kazoo's formats are trusted. Any other child whose name ends in a sequence number is read
+/// once, and counts as a contender only if it is ephemeral.
 package struct ForeignNodes: Hashable, Sendable {
-    /// What stays, and does not contend.
+    /// The children that are not ephemeral, and therefore not contenders.
     package private(set) var known: Set<NodeName> = []
-    /// What contends under an unusual name.
+    /// The children with unusual names that count as contenders.
     private var believed: Set<NodeName> = []
-    /// What was gone at the look. That holds for one listing: an empty container is removed, and made again by its next user.
+    /// The children that were gone when they were read. This is valid for one listing only, because an empty container
+    /// is deleted and then created again by its next user.
     private var missed: Set<NodeName> = []
 
     package init(known: Set<NodeName> = []) { self.known = known }
 
-    /// Those of the names that have to be looked at.
+    /// Returns the unusual names that have not been classified yet, limited to those that precede `own` if it is given.
     package func suspects(among names: [String], before own: ContenderName? = nil) -> [String] {
         names.filter { text in
             guard !Self.hasStandardName(text), let name = ContenderName(text), own.map({ name < $0 }) ?? true else {
@@ -27,7 +28,7 @@ package struct ForeignNodes: Hashable, Sendable {
         }
     }
 
-    /// Takes what a look at each of these has brought. Who cannot be looked at may be one.
+    /// Classifies children by the results of reading them. To be safe, an unreadable child counts as a contender.
     package mutating func learn(_ names: [String], _ readings: [ReadResult]) {
         for (name, reading) in zip(names, readings) {
             switch reading {
@@ -38,10 +39,10 @@ package struct ForeignNodes: Hashable, Sendable {
         }
     }
 
-    /// To be called with each new listing.
+    /// Forgets which children were missing. It must be called for each new listing.
     package mutating func relisted() { missed = [] }
 
-    /// Looks at all suspects among the children of a path; no request if there are none.
+    /// Reads and classifies all unusual children in a new listing. It sends no request if there are none.
     mutating func look(
         at names: [String], below path: String, before own: ContenderName?, with client: ZooKeeperClient
     ) async throws(ZooKeeperError) {
@@ -53,12 +54,12 @@ package struct ForeignNodes: Hashable, Sendable {
         }
     }
 
-    /// The names without those that are known not to contend.
+    /// Returns `names` without the children that are known not to be contenders.
     package func without(_ names: [String]) -> [String] {
         known.isEmpty && missed.isEmpty ? names : names.filter { !known.contains($0) && !missed.contains($0) }
     }
 
-    /// Curator's protected form, which is ours too, and kazoo's.
+    /// Whether the name has kazoo's format or Curator's protected format, which Conclave also uses.
     static func hasStandardName(_ name: String) -> Bool {
         var name = name
         return name.withUTF8 { bytes in
@@ -68,7 +69,7 @@ package struct ForeignNodes: Hashable, Sendable {
                         && word.indices.allSatisfy { bytes[place + $0] == word[$0] }
                 }
             }
-            // Ids are drawn with persistent nodes of that form.
+            // The id generator uses the same prefix for its persistent nodes, which are not contenders.
             if has("_c_", at: 0) { return !has("-id-", at: bytes.count - 14) }
             return bytes.count > 40 && (has(ContenderMarks.kazooLock, at: 32) || has(ContenderMarks.kazooRead, at: 32))
         }

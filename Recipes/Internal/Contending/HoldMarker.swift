@@ -1,15 +1,16 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// The name of a node that says: a hold lasts, and if it ends without a release, the next one has to wait.
+/// The name of the node that records a hold's lock delay: how long the next holder must wait if the hold ends without a
+/// release.
 ///
 /// ```
-/// _c_1f0e…-held-30000ms       persistent; the id is that of the holder's node, the number is the delay
+/// _c_1f0e…-held-30000ms       persistent; contains the holder's id and the delay
 /// ```
 ///
-/// A release deletes it together with the holder's node. So a marker without a contender of the same id was left by a
-/// hold that ended otherwise. The name ends in letters and therefore does not contend; it sorts behind all contenders
-/// in Curator's order.
+/// A release deletes the marker together with the holder's node, so a marker without a contender of the same id was
+/// left by a lost hold. The name ends in letters and is therefore not a contender's. Curator sorts it after all
+/// contenders.
 package struct HoldMarker: Hashable, Sendable {
     /// The whole name, without the path.
     package let text: String
@@ -17,23 +18,23 @@ package struct HoldMarker: Hashable, Sendable {
     package let id: String
     package let delayMilliseconds: Int64
 
-    /// Longer delays are not believed.
+    /// The longest lock delay. A marker with a longer delay is ignored.
     package static var delayLimit: Duration { .seconds(RecipeLimits.lockDelay.value) }
     private static var limitMilliseconds: Int64 { Int64(RecipeLimits.lockDelay.value) * 1_000 }
 
-    /// The marker of an attempt.
+    /// Creates the name of the marker for an attempt's hold.
     package init(of attempt: AttemptID, delay: Duration) {
         id = attempt.text
         let (seconds, attoseconds) = delay.components
-        // Rounded up: a delay is never shorter than it was asked for.
+        // Round up, so that the delay is never shorter than requested.
         let fraction = (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000
         delayMilliseconds = min(Self.limitMilliseconds, max(0, seconds * 1_000 + fraction))
         text = "_c_\(id)\(ContenderMarks.held)\(delayMilliseconds)ms"
     }
 
-    /// Reads a child's name; `nil` if it is no marker.
+    /// Parses a child's name. Returns `nil` if it is not a marker.
     package init?(_ text: String) {
-        // Contenders' names end in digits, so a look at the last byte passes nearly all of them over.
+        // Contenders' names end in digits, so checking the last byte rejects nearly all names cheaply.
         guard text.utf8.last == UInt8(ascii: "s") else { return nil }
         let name = Array(text.utf8)
         let (head, word, tail) = (Array("_c_".utf8), Array(ContenderMarks.held.utf8), Array("ms".utf8))
@@ -48,7 +49,7 @@ package struct HoldMarker: Hashable, Sendable {
         delayMilliseconds = delay
     }
 
-    /// The markers among the children's names to which no contender belongs, sorted by name.
+    /// Returns the markers in a listing whose holder's node no longer exists, sorted by name.
     package static func orphans(among names: [String]) -> [HoldMarker] {
         let markers = names.compactMap(HoldMarker.init)
         guard !markers.isEmpty else { return [] }

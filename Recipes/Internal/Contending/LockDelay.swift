@@ -1,36 +1,37 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What stands between being first in the queue and being granted: the delay that a lost hold has left, and the marker
-/// that the next hold leaves for the same case.
+/// Enforces lock delays for a contender that has reached the front of the queue. It waits out the delays of lost holds,
+/// and creates the marker that delays the next holder if this hold is lost too.
 ///
-/// The first who finds a marker without its holder writes to it, which dates the finding by the leader's clock: the
-/// loss was not later. Whoever has come after that date counts from it, by the dates of the own node and of the
-/// marker; whoever was there before waits for the whole delay by the own clock. So the delay is never cut short, if the
-/// leaders' clocks do not jump forward.
+/// The first contender to find a marker without its holder writes to the marker. The write gives it a timestamp from
+/// the leader's clock that is no earlier than the loss. A contender that joined after that write subtracts the time
+/// between the timestamp and the creation of its own node. A contender that joined earlier waits for the whole delay on
+/// its own clock. So the delay is never cut short, unless a leader's clock jumps forward.
 struct LockDelay {
-    /// What a lost hold has left.
+    /// The marker that a lost hold has left behind.
     struct Orphan {
         let path: String
         let delayMilliseconds: Int64
     }
 
     let attempt: Attempt
-    /// The own nodes, all made by one transaction.
+    /// The paths of the contender's nodes, all created by one transaction.
     let own: [String]
-    /// The path of the marker that the next hold leaves, if it is to leave one.
+    /// The path of the marker to create for this contender's hold, or `nil` if the hold has no lock delay.
     var marker: String?
 
     private var client: ZooKeeperClient { attempt.client }
 
-    /// What is left at a path among these children.
+    /// Returns the markers of lost holds among `names`, which are the children of `path`.
     static func orphans(among names: [String], below path: String) -> [Orphan] {
         HoldMarker.orphans(among: names).map {
             Orphan(path: NodePath.text(of: $0.text, below: path), delayMilliseconds: $0.delayMilliseconds)
         }
     }
 
-    /// Waits for what lost holds have left behind, and leaves the marker. Without a hold nothing of that stays.
+    /// Waits out the delays of `orphans`, deletes them and creates this hold's marker. If the contender does not get
+    /// the lock, its marker is deleted again.
     func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> QueueContender.Outcome {
         do throws(ZooKeeperError) {
             let outcome = try await outcome(orphans)
@@ -49,7 +50,7 @@ struct LockDelay {
                 if !left.isEmpty, !areOver {
                     guard let rest = try await rest(of: &left) else { return .lost }
                     if rest > .zero {
-                        // It has dated the finding.
+                        // A non-blocking attempt gives up. The marker has its timestamp, so the delay is now running.
                         if attempt.isTry { return .busy }
                         guard try await attempt.watchExists(own[0]) != nil else { return .lost }
                         guard try await attempt.wait(upTo: rest) == nil else { continue }
@@ -59,7 +60,7 @@ struct LockDelay {
                 if isMarked {
                     guard try await client.exists(own[0]) != nil else { return .lost }
                 } else {
-                    // All in one transaction that the own nodes must survive.
+                    // Swap the markers in one transaction, which fails if one of the contender's nodes is gone.
                     var operations: [WriteOperation] = own.map { .check($0) } + left.map { .delete($0.path) }
                     if let marker { operations.append(.create(marker, [], mode: .persistent, acl: attempt.acl)) }
                     try await client.transaction(operations)
@@ -69,11 +70,11 @@ struct LockDelay {
             } catch {
                 switch error.code {
                 case .noNode:
-                    // Somebody else has cleared one of the markers, or a transaction of ours whose answer was lost.
+                    // A missing marker was deleted by another client, or by an earlier try whose reply was lost.
                     guard let cleared = left.firstIndex(where: { $0.path == error.path }) else { return .lost }
                     left.remove(at: cleared)
                     areOver = true
-                // By a transaction of ours whose answer was lost.
+                // An earlier try, whose reply was lost, has already created this hold's marker.
                 case .nodeExists: (left, isMarked) = ([], true)
                 default: try await attempt.recover(from: error)
                 }
@@ -81,7 +82,8 @@ struct LockDelay {
         }
     }
 
-    /// How long it is until all delays are over; `nil` if the own node has gone.
+    /// Returns the time until all delays are over, or `nil` if the contender's node is gone. It also timestamps new
+    /// markers and drops deleted ones from `left`.
     private func rest(of left: inout [Orphan]) async throws(ZooKeeperError) -> Duration? {
         while true {
             let readings = try await client.read([.data(own[0])] + left.map { .data($0.path) })
@@ -92,8 +94,8 @@ struct LockDelay {
                 guard case .data(let found) = reading else { continue }
                 there.append(orphan)
                 if found.stat.version == 0 { undated = orphan.path }
-                // By transactions, not by dates: who was there before the date has to wait for all of it, also if the
-                // clock has been set back meanwhile.
+                // Compare zxids rather than times. A contender that joined before the timestamp must wait for the whole
+                // delay, even if the leader's clock has been set back since.
                 let isLater = node.stat.czxid > found.stat.mzxid
                 let passed = isLater ? max(0, node.stat.ctime - found.stat.mtime) : 0
                 milliseconds = max(milliseconds, orphan.delayMilliseconds - passed)
@@ -103,7 +105,7 @@ struct LockDelay {
             do throws(ZooKeeperError) {
                 try await client.setData(at: undated, to: [], version: 0)
             } catch let error where error.code == .badVersion || error.code == .noNode {
-                // Somebody else has dated or cleared it.
+                // Another client has timestamped or deleted the marker.
             }
         }
     }

@@ -32,7 +32,7 @@ final class PredecessorWatcher {
 
     /// Creates the contender's node and any missing parents, and requests the first listing in the same round trip.
     ///
-    /// - Parameter beside: appends further requests after the listing. It is not called if a shortcut omits the listing.
+    /// - Parameter beside: appends further requests after the listing, unless a shortcut omits the listing.
     func create(
         _ prefix: String, _ identity: [UInt8], beside: (inout Pipeline) -> Void = { _ in }
     ) async throws(ZooKeeperError) -> CreatedNode {
@@ -92,7 +92,7 @@ final class PredecessorWatcher {
     /// Waits until the predecessor or the contender's own node is changed or deleted.
     ///
     /// Each contender watches only its direct predecessor, so a release wakes one waiter instead of all. The deletion
-    /// of the predecessor does not grant the lock, because the predecessor may have given up in the middle of the queue.
+    /// of the predecessor does not grant the lock, because that contender may have given up in the middle of the queue.
     ///
     /// - Parameters:
     ///   - listed: the predecessor according to the last listing, or `nil` if there has been no listing yet.

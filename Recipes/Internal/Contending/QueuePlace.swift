@@ -1,20 +1,21 @@
 import ConclaveCore
 
-/// Where a contender stands among the children of its parent: what a listing tells.
+/// A contender's place in a lock's queue, computed from one listing. Contenders are ordered by sequence number, and
+/// every earlier contender blocks a later one unless both are readers.
 package struct QueuePlace: Hashable, Sendable {
-    /// The last one before it that excludes it; `nil` if it may hold.
+    /// The nearest earlier contender that blocks this one, or `nil` if this contender may hold.
     package let predecessor: ContenderName?
-    /// How many are before it that exclude it.
+    /// The number of earlier contenders that block this one.
     package let ahead: Int
-    /// Whether something that the asking task tree holds is before it, so that waiting would never end.
+    /// Whether the calling task or one of its parents holds an earlier node, so that waiting would deadlock.
     package let isBehindOwnHold: Bool
 
-    /// Finds the place; `nil` if the contender is not among the names.
+    /// Finds the place of `own`. Returns `nil` if `own` is not in the listing.
     ///
     /// - Parameters:
-    ///   - isShared: whether others that are shared do not exclude it.
-    ///   - names: the children's names, in any order; those that do not contend are passed over.
-    ///   - ownHolds: names of nodes that the task tree holds.
+    ///   - isShared: whether the contender is a reader, which other readers do not block.
+    ///   - names: the children's names in any order. Names without a sequence number are skipped.
+    ///   - ownHolds: the names of the nodes that the calling task and its parents hold.
     package init?(of own: ContenderName, isShared: Bool, among names: [String], ownHolds: Set<NodeName> = []) {
         var isPresent = false
         var nearest: ContenderName?

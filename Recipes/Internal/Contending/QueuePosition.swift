@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// A place in a queue, when it was last read.
+/// A waiter's place in a queue at the time when the queue was last read.
 public struct QueuePosition: Hashable, Sendable {
     /// How many clients must go first.
     public let ahead: Int
@@ -10,11 +10,11 @@ public struct QueuePosition: Hashable, Sendable {
     public let total: Int
 }
 
-/// Tells changes of the position to whoever asked for them.
+/// Calls the user's `onPosition` callback whenever a waiter's position has changed.
 final class PositionReport: Sendable {
     private let listener: @Sendable (QueuePosition) -> Void
     private let last = Mutex<QueuePosition?>(nil)
-    /// How often a waiter looks, who is woken only when the one directly before it goes.
+    /// How often a waiter polls its position. Polling is needed because it watches only its direct predecessor.
     let interval: Duration
 
     init(every interval: Duration = .seconds(1), _ tell: @escaping @Sendable (QueuePosition) -> Void) {

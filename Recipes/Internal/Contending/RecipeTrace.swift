@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 
-/// What the client's instruments hear of an attempt to hold something, and of the hold that comes out of it.
+/// Reports the events of one acquire, and of the resulting hold, to the client's instruments.
 struct RecipeTrace: Sendable {
     let recipe: String
     let path: String
     /// When the attempt began.
     let start: Instant
 
-    /// - Returns: `nil` if nobody hears.
+    /// Returns `nil` if the client has no instruments.
     init?(_ recipe: String, at path: String, by client: ZooKeeperClient) {
         guard client.hasInstruments else { return nil }
         self.recipe = recipe

@@ -3,9 +3,9 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// The one-shot watches that an attempt's reads have armed and that have not been heard yet.
+/// The one-shot watches that an attempt has set and whose events it has not consumed yet.
 ///
-/// Waiting costs the same however many are armed: a watch that fires leaves its number in the inbox.
+/// The cost of a wait does not depend on the number of watches, because a watch that fires puts its slot into an inbox.
 struct ArmedWatches: Sendable {
     enum Kind: Hashable, Sendable {
         case data
@@ -24,14 +24,14 @@ struct ArmedWatches: Sendable {
         let watch: Watch
     }
 
-    /// In places of their own: what is dropped at the end is dropped in their order.
+    /// The watches, in reusable slots. Unlike a dictionary, an array releases them in a deterministic order.
     private var entries: [Entry?] = []
     private var free: [Int] = []
     private var places: [Key: Int] = [:]
     private var lastNumber: UInt64 = 0
     private let inbox = WatchInbox()
 
-    /// Keeps a watch in the place of an earlier one of the same kind at the same path.
+    /// Adds a watch, replacing any earlier watch of the same kind on the same path.
     mutating func arm(_ watch: Watch, _ kind: Kind) {
         let key = Key(kind: kind, path: NodeName(watch.path))
         lastNumber += 1
@@ -42,12 +42,12 @@ struct ArmedWatches: Sendable {
         watch.whenSettled { [inbox, number = lastNumber] in inbox.put((place, number)) }
     }
 
-    /// Wakes whoever waits, without a watch.
+    /// A callback that ends a wait although no watch has fired.
     var bell: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.bellNumber)) } }
 
     private static var bellNumber: UInt64 { 0 }
 
-    /// Hands over a watch to somebody who waits for it elsewhere.
+    /// Removes and returns a watch, so that the caller can wait for it elsewhere.
     mutating func take(_ path: String, _ kind: Kind) -> Watch? {
         places[Key(kind: kind, path: NodeName(path))].flatMap { take(at: $0) }?.watch
     }
@@ -60,9 +60,9 @@ struct ArmedWatches: Sendable {
         return entry
     }
 
-    /// Waits until one fires, or the time is over; a watch that is heard is armed no more.
+    /// Waits until a watch fires or `limit` passes. The watch that fired is removed.
     ///
-    /// - Returns: its path, or `rung` for the ``bell``; `nil` when the time is over.
+    /// - Returns: the watch's path, `rung` if ``bell`` was called, or `nil` on a timeout.
     mutating func wait(
         upTo limit: Duration?, on runtime: any ClientRuntime, whenRung rung: String
     ) async throws(ZooKeeperError) -> String? {
@@ -70,7 +70,7 @@ struct ArmedWatches: Sendable {
         while true {
             guard let (place, number) = try await inbox.next(by: deadline, on: runtime) else { return nil }
             if number == Self.bellNumber { return rung }
-            // With another number it has been replaced since.
+            // A different number means that the watch in this slot was replaced, so the event is stale.
             guard entries[place]?.number == number, let entry = take(at: place) else { continue }
             _ = try await entry.watch.fired()
             return entry.key.path.text
@@ -78,7 +78,7 @@ struct ArmedWatches: Sendable {
     }
 }
 
-/// The watches that have fired, by place and number, in their order, and who waits for the next. One reader.
+/// A thread-safe queue of the slots and numbers of fired watches, with a single reader.
 final class WatchInbox: Sendable {
     typealias Fired = (place: Int, number: UInt64)
 
@@ -89,7 +89,7 @@ final class WatchInbox: Sendable {
 
     private let state = Mutex(State())
 
-    /// Adds a watch; on any thread.
+    /// Appends a fired watch and wakes the reader. It may be called on any thread.
     func put(_ watch: Fired) {
         state.withLock { state in
             state.fired.append(watch)
@@ -97,7 +97,7 @@ final class WatchInbox: Sendable {
         }?.fire(())
     }
 
-    /// The next watch; `nil` when the time is over. What is there already comes first, also after the deadline.
+    /// Returns the next fired watch, or `nil` at the deadline. A queued watch is returned even after the deadline.
     func next(by deadline: Instant?, on runtime: any ClientRuntime) async throws(ZooKeeperError) -> Fired? {
         while true {
             if Task.isCancelled { throw ZooKeeperError(.cancelled) }
@@ -112,7 +112,7 @@ final class WatchInbox: Sendable {
         }
     }
 
-    /// Whether there was a signal before the deadline.
+    /// Waits for `signal`, and returns whether it fired before the deadline.
     private static func wait(
         for signal: OneShot<Void>, by deadline: Instant?, on runtime: any ClientRuntime
     ) async throws(ZooKeeperError) -> Bool {
@@ -135,7 +135,7 @@ final class WatchInbox: Sendable {
                 return try await group.next() ?? false
             }
         } catch {
-            // Both can only be cancelled.
+            // The wait and the sleep throw only on cancellation.
             throw ZooKeeperError(.cancelled)
         }
     }

@@ -1,12 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 
-/// An ephemeral node at the attempt's path, which other sessions may want too: its owner tells whose it is.
+/// Operations on a single ephemeral node at the attempt's path, which other sessions may also try to create.
 extension Attempt {
-    /// Puts a node of this session in the place of whatever is there. If it does not come to that, none is left.
+    /// Creates an ephemeral node of this session, replacing any ephemeral node at the path. If the call fails, it
+    /// leaves no node of this session behind.
     ///
-    /// Of two sessions that register at one path the later one has it; the earlier one finds that out by a watch. A
-    /// persistent node is another recipe's: it stays, and `nodeExists` is thrown.
+    /// If two sessions register at one path, the later one wins, and the earlier one finds out through a watch. A
+    /// persistent node belongs to another recipe, so it is kept and `nodeExists` is thrown.
     func register(_ data: [UInt8]) async throws(ZooKeeperError) {
         var (rounds, mayExist) = (0, false)
         do throws(ZooKeeperError) {
@@ -34,7 +35,7 @@ extension Attempt {
         }
     }
 
-    /// Makes the node, and what is missing above it; `nil` if there is one.
+    /// Creates the ephemeral node and any missing parents. Returns `nil` if the node already exists.
     func makeNode(_ data: [UInt8]) async throws(ZooKeeperError) -> Stat? {
         while true {
             do throws(ZooKeeperError) {
@@ -47,10 +48,10 @@ extension Attempt {
         }
     }
 
-    /// Writes to the node that was found if it is this session's, which may have had something else to say; else puts one
-    /// of this session in its place, in one transaction.
+    /// Updates the data of the existing node if this session owns it. Otherwise replaces it, in one transaction, with a
+    /// node of this session.
     ///
-    /// - Returns: `false` if the node has changed since.
+    /// - Returns: `false` if the node has changed since `found` was read.
     func replaceNode(_ found: Stat, by data: [UInt8]) async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
             if found.ephemeralOwner == client.sessionID {

@@ -1,8 +1,8 @@
 import ConclaveClient
 import ConclaveCore
 
-/// One call of a recipe, from its first request to its result: a plain function that asks its ensemble with the client, and
-/// has help here for what goes wrong.
+/// The context of one call of a recipe on one session. It handles what all recipes have in common: deadlines, lost
+/// connections, waiting for watches, missing parents and cleanup.
 ///
 /// ```swift
 /// while true {
@@ -15,31 +15,32 @@ import ConclaveCore
 /// }
 /// ```
 ///
-/// Rules for authors:
-/// - a write whose answer was lost may have been performed: nodes bear the id of the attempt (``AttemptID``) and are looked
-///   for after ``recover(from:)`` before they are made again;
-/// - once a request has thrown `cancelled` no other can be made, also when a deadline passes: what is left behind goes to
-///   the client's cleaner, on every way out.
+/// Recipes must follow two rules:
+/// - A write whose reply was lost may have succeeded. So nodes have an ``AttemptID`` in their names, and after
+///   ``recover(from:)`` a recipe looks for its node before it creates the node again.
+/// - After a cancellation or a timeout, every request and every wait throws `cancelled`. So on every exit, a recipe
+///   hands its leftover nodes to `client.cleaner`. The cleaner's background tasks are not cancelled with the caller,
+///   and they retry after each lost connection until the session ends.
 final class Attempt {
     let client: ZooKeeperClient
     /// The path of the recipe.
     let path: String
-    /// The access control list of parents that are made.
+    /// The access control list of the nodes that the attempt creates.
     let acl: [ACL]
-    /// A try does not wait: not for others, and not for a connection.
+    /// Whether the attempt is non-blocking (a *try*), so that it waits neither for other clients nor for a connection.
     let isTry: Bool
-    /// The same for a recipe that has no try of its own: it throws `deadlineExceeded` where it would wait.
+    /// Whether the timeout is zero, so that the attempt throws `deadlineExceeded` wherever it would have to wait.
     let isImmediate: Bool
-    /// What instruments hear of it; `nil` for nothing.
+    /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
     private var hasToldWaiting = false
-    /// Made when they are first needed.
+    /// The watches that can end a wait, allocated on first use.
     private var watches: ArmedWatches?
-    /// The node that was made last for others to be below it, and how often in a row since the attempt last waited.
+    /// The parent that was last created, and how many times in a row since the last wait. This bounds the retries.
     private var parent: (path: String, rounds: Int)?
 
-    /// One that goes on from call to call, as the iterator of a sequence does; others are made by
-    /// ``run(_:at:acl:by:patience:afterLoss:_:)``.
+    /// Creates an attempt without a deadline, for example for an iterator that keeps it between calls. Most recipes use
+    /// `Attempt.run` instead.
     init(
         _ client: ZooKeeperClient, _ path: String, _ acl: [ACL] = .clientDefault, isTry: Bool = false,
         isImmediate: Bool = false, recipeTrace: RecipeTrace? = nil
@@ -52,19 +53,20 @@ final class Attempt {
         self.recipeTrace = recipeTrace
     }
 
-    /// What becomes of an attempt whose session is lost.
+    /// What an attempt does when its session is lost.
     enum AfterLoss {
-        /// It throws: it may have changed something that stays.
+        /// The attempt throws, because it may have made a persistent change that must not be repeated.
         case ends
-        /// It begins anew with the next session, if there is one: whatever it has made was the session's and goes with it.
+        /// The attempt restarts on the next session, if there is one. Its ephemeral nodes end with the old session.
         case beginsAnew
     }
 
-    /// Makes an attempt that ends by the deadline.
+    /// Runs `body` in a new attempt. When the deadline passes, `body` is cancelled and `deadlineExceeded` is thrown.
     ///
-    /// A caller who has said how long to wait waits so long for a session, also if a loss would end the attempt.
+    /// A call that takes a timeout waits that long for a connected session, even if `afterLoss` is `.ends`.
     ///
-    /// - Parameter patience: a try ends at once when there is no connection. So does an attempt with a timeout of zero.
+    /// - Parameter patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no
+    ///   connection.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
         patience: AttemptPatience = .wait, afterLoss: AfterLoss = .ends, recipeTrace: RecipeTrace? = nil,
@@ -78,7 +80,7 @@ final class Attempt {
             do throws(ZooKeeperError) {
                 return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, body)
             } catch {
-                // The request was for a node below it, whose name the caller has never seen.
+                // Report the invalid path that the caller passed, not the internal child path of the failed request.
                 if error.code == .badArguments, let violation = NodePath(path).violation {
                     throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
                 }
@@ -108,8 +110,10 @@ final class Attempt {
 
     // MARK: - Lost connections
 
-    /// Waits for a connection if that was lacking, and brings the server up to date: whatever had been sent has then been
-    /// performed, or never will be. Throws the error again if it is another one, and in a try.
+    /// Recovers from a lost connection: waits for a new one, and syncs the server with the leader. Afterwards every
+    /// earlier request either is visible or will never take effect.
+    ///
+    /// Other errors, including cancellation, are rethrown. A non-blocking attempt rethrows all errors.
     func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
         var error = error
         while true {
@@ -123,7 +127,7 @@ final class Attempt {
         }
     }
 
-    /// Does something that may be done twice, and again after each lost connection.
+    /// Runs idempotent work, and retries it after each lost connection.
     @discardableResult
     func repeating<R>(_ work: () async throws(ZooKeeperError) -> R) async throws(ZooKeeperError) -> R {
         while true {
@@ -135,26 +139,26 @@ final class Attempt {
         }
     }
 
-    /// Waits until an answer opens the window in which nobody else can hold, if it has closed; then everything has to be
-    /// looked at again.
+    /// Returns whether the hold window is open, which means that the session cannot have expired yet; see ``Hold``.
     ///
-    /// - Returns: whether it was open.
+    /// If the window has lapsed, the call waits for a connection, syncs and returns `false`. The caller must then read
+    /// its state again before it grants anything.
     func isWindowOpen() async throws(ZooKeeperError) -> Bool {
         if client.isHolding { return true }
         try await recover(from: ZooKeeperError(.connectionLoss, path: path))
         return false
     }
 
-    /// The same on the next session, when its own was lost; throws the error if there is none.
+    /// Returns a new attempt on the session that replaces the lost one. Rethrows `error` if there is no such session.
     func successor(from sessions: any SessionSource, after error: ZooKeeperError) throws(ZooKeeperError) -> Attempt {
         Attempt(try sessions.successor(of: client, after: error), path, acl, isTry: isTry)
     }
 
     // MARK: - Watches
 
-    /// The facts of a node or `nil`, and a watch for ``wait(upTo:)`` that sees it made, changed and deleted.
+    /// Returns a node's `Stat`, or `nil` if it is missing. Its creation, change or deletion then ends ``wait(upTo:)``.
     ///
-    /// - Parameter asked: the request, if it has travelled with others.
+    /// - Parameter asked: the pending request, if the caller has already sent it in a pipeline.
     func watchExists(
         _ path: String, asked: Pending<(stat: Stat?, change: Watch)>? = nil
     ) async throws(ZooKeeperError) -> Stat? {
@@ -163,14 +167,14 @@ final class Attempt {
         return stat
     }
 
-    /// The data of a node, and a watch that sees it changed and deleted; `noNode` if there is none, and no watch.
+    /// Reads a node and watches for its change or deletion. For a missing node it throws `noNode` and sets no watch.
     func watchData(at path: String) async throws(ZooKeeperError) -> NodeData {
         let (node, watch) = try await client.watchData(at: path)
         arm(watch, .data)
         return node
     }
 
-    /// The same of many nodes, one request for each, sent together; `nil` for those that are missing or must not be read.
+    /// Reads and watches many nodes with concurrent requests. The result is `nil` for a missing or unreadable node.
     func watchData(of paths: [String]) async throws(ZooKeeperError) -> [NodeData?] {
         var nodes = [NodeData?](repeating: nil, count: paths.count)
         for look in await client.look(at: paths) {
@@ -181,29 +185,29 @@ final class Attempt {
         return nodes
     }
 
-    /// The children of a node, and a watch that sees them come and go; `noNode` if it does not exist, and no watch.
+    /// Lists a node's children and watches the list. For a missing node it throws `noNode` and sets no watch.
     func watchChildren(of path: String) async throws(ZooKeeperError) -> Children {
         let (children, watch) = try await client.watchChildren(of: path)
         arm(watch, .children)
         return children
     }
 
-    /// Keeps a watch for ``wait(upTo:)``.
+    /// Adds a watch to those that end ``wait(upTo:)``.
     func arm(_ watch: Watch, _ kind: ArmedWatches.Kind) {
         if watches == nil { watches = ArmedWatches() }
         watches?.arm(watch, kind)
     }
 
-    /// Ends one ``wait(upTo:)``, now or later, as a watch on the attempt's path would; on any thread.
+    /// A thread-safe callback that ends the current or the next ``wait(upTo:)``, which then returns the attempt's path.
     var bell: @Sendable () -> Void {
         let armed = watches ?? ArmedWatches()
         watches = armed
         return armed.bell
     }
 
-    /// Waits until a watch fires, also one that has fired before.
+    /// Waits until one of the attempt's watches fires. A watch that fired before the call ends the wait at once.
     ///
-    /// - Returns: its path; `nil` when the time is over.
+    /// - Returns: the watch's path, or `nil` if `limit` has passed.
     /// - Throws: `deadlineExceeded` if the attempt has a timeout of zero.
     func wait(upTo limit: Duration? = nil) async throws(ZooKeeperError) -> String? {
         if isImmediate { throw ZooKeeperError(.deadlineExceeded, path: path) }
@@ -218,14 +222,14 @@ final class Attempt {
         return try await armed.wait(upTo: limit, on: client.runtime, whenRung: path)
     }
 
-    /// Hands over the watch that is armed on a node's existence, if there is one.
+    /// Removes and returns the attempt's `exists` watch on `path`, if it has one.
     func takeWatch(onExistenceOf path: String) -> Watch? { watches?.take(path, .existence) }
 
     // MARK: - Parents
 
-    /// Makes a node and what is missing above it, through lost connections; content if the node exists.
+    /// Creates a node and any missing parents, retrying after lost connections.
     ///
-    /// - Returns: `false` if it was found, which may be by a request whose answer was lost.
+    /// - Returns: `false` if the node already existed, possibly from an earlier try whose reply was lost.
     @discardableResult
     func make(
         _ path: String, _ data: [UInt8], _ mode: CreateMode = .persistent
@@ -246,7 +250,7 @@ final class Attempt {
         }
     }
 
-    /// Makes the node and what is missing above it; content if all of it exists.
+    /// Creates the node at `path` and its ancestors, as far as they are missing.
     func makeParents(_ path: String, _ mode: CreateMode = .container) async throws(ZooKeeperError) {
         let rounds = 1 + (parent.map { $0.path.isSameNode(as: path) ? $0.rounds : 0 } ?? 0)
         parent = (path, rounds)
@@ -258,14 +262,14 @@ final class Attempt {
 
     // MARK: - In the background
 
-    /// Deletes a persistent node whatever becomes of the attempt. Closing the client waits for that.
+    /// Deletes a persistent node in the background, even if the attempt is cancelled. Closing the client waits for it.
     func removePersistent(_ path: String) {
         client.cleaner.repair("remove the node", at: path) { client throws(ZooKeeperError) in
             try await client.deleteIfPresent(path)
         }
     }
 
-    /// Deletes an ephemeral node whatever becomes of the attempt.
+    /// Deletes an ephemeral node in the background, even if the attempt is cancelled.
     func remove(_ path: String) {
         client.cleaner.start { client throws(ZooKeeperError) in try await client.deleteIfPresent(path) }
     }
@@ -276,10 +280,10 @@ final class Attempt {
     }
 }
 
-/// How long an attempt to hold something waits.
+/// Whether an attempt to acquire a lock blocks.
 package enum AttemptPatience: Hashable, Sendable {
-    /// Until it holds, is cancelled or meets its deadline.
+    /// The attempt waits until it holds, is cancelled or reaches its deadline.
     case wait
-    /// Not at all: gives up if anything stands in the way, or if any request fails.
+    /// The attempt gives up if the lock is taken or any request fails.
     case once
 }

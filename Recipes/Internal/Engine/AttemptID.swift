@@ -1,10 +1,10 @@
 import ConclaveClient
 import RecipeLayouts
 
-/// The identity of one attempt to acquire: 128 bits that appear in the name of the node it makes.
+/// A random 128-bit id that an attempt puts into the name of its node.
 ///
-/// After a lost reply the node is found again by this id; no two attempts share one, so a name is never used again and
-/// "the node exists" means "it is still mine" (S3). Randomness comes from the client's runtime.
+/// After a lost reply the attempt finds its node by this id. No two attempts share an id, so a name is never reused,
+/// and a node that still exists still belongs to the same attempt.
 package struct AttemptID: Hashable, Sendable {
     private let high: UInt64
     private let low: UInt64
@@ -14,21 +14,21 @@ package struct AttemptID: Hashable, Sendable {
         self.low = low
     }
 
-    /// Draws an id.
+    /// Generates a random id.
     package init(using random: inout some RandomNumberGenerator) {
         self.init(high: random.next(), low: random.next())
     }
 
-    /// Draws an id from the client's chance.
+    /// Generates an id with the random numbers of the client's runtime, which the simulator controls.
     init(drawnBy source: some SessionSource) {
         let runtime = source.runtime
         self.init(high: runtime.random(), low: runtime.random())
     }
 
-    /// The id for competing once more after the node of this attempt has gone.
+    /// The id with which the attempt competes again after its node was deleted.
     package var next: AttemptID { AttemptID(high: high, low: low &+ 1) }
 
-    /// With the mark that tells Conclave's leases and candidates from Curator's. 98 bits of the text stay random.
+    /// This id with the prefix that distinguishes Conclave's leases and candidates from Curator's. 98 bits stay random.
     var marked: AttemptID { AttemptID(high: ContenderMarks.idPrefix << 40 | high & 0xFF_FFFF_FFFF, low: low) }
 
     /// Whether the bytes have the form of ``text``.

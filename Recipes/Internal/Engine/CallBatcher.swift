@@ -3,22 +3,22 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// A call that can share a transaction with others of its session.
+/// A call that can share a transaction with concurrent calls of the same session.
 protocol BatchedCall: Sendable {
     associatedtype Answer: Sendable
-    /// Equal for calls that may share.
+    /// Only calls with equal keys may share a batch.
     associatedtype Key: Hashable & Sendable
 
-    /// How many batches of one key are under way before calls wait to form the next.
+    /// How many batches of one key may run at once. Further calls wait, and form the next batch.
     static var width: Int { get }
-    /// Whether a caller who is cancelled waits a moment for the answer; see ``ZooKeeperClient/runToEnd(_:)``.
+    /// Whether a cancelled caller still waits briefly for the result; see ``ZooKeeperClient/runToEnd(_:)``.
     static var awaitsLastAnswer: Bool { get }
     var key: Key { get }
-    /// Which part of a batch it fills, in thousandths. A batch that is full waits for no other.
+    /// How much of a batch this call fills, in thousandths. A full batch starts without waiting for running batches.
     var share: Int { get }
 }
 
-/// One caller in a batch.
+/// One call in a batch, through which its caller receives the result.
 final class BatchTicket<Call: BatchedCall>: Sendable {
     let call: Call
     fileprivate let outcome = OneShot<Result<Call.Answer, ZooKeeperError>>()
@@ -26,15 +26,15 @@ final class BatchTicket<Call: BatchedCall>: Sendable {
 
     init(_ call: Call) { self.call = call }
 
-    /// Whether the caller still waits. Nothing is to be sent anew for one that does not.
+    /// Whether the caller is still waiting. If it is not, its request must not be sent again.
     var isAwaited: Bool { !hasLeft.load(ordering: .acquiring) }
 
     func answer(_ result: Result<Call.Answer, ZooKeeperError>) { outcome.fire(result) }
 }
 
-/// Group commit in the client: the calls that come before a batch has begun go with it. A call that is alone waits for nothing.
+/// Group commit in the client: calls that arrive before a batch starts join that batch. A lone call starts at once.
 final class CallBatcher<Call: BatchedCall>: SessionLocal {
-    /// Answers all tickets. It is cancelled when all callers have left.
+    /// Performs a batch, and must answer all its tickets. It is cancelled when all callers have left.
     typealias Work = @Sendable ([BatchTicket<Call>]) async -> Void
 
     // SAFETY: Its variables are read and written only inside `lanes.withLock`, and `work` never changes.
@@ -55,11 +55,11 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
     }
 
     private struct Lane {
-        /// The one that calls can join.
+        /// The batch that new calls can still join.
         var open: Batch?
         var running = 0
 
-        /// - Returns: the open batch, if it is to be started now.
+        /// Marks the open batch as launched and returns it, if it may start now.
         mutating func launch(evenIfBusy: Bool = false) -> Batch? {
             guard let open, open.phase == .waiting, evenIfBusy || running < Call.width else { return nil }
             open.phase = .launched
@@ -70,22 +70,22 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
 
     private let lanes = Mutex<[Call.Key: Lane]>([:])
 
-    /// Has a call performed, by the work of the first call of its batch.
+    /// Adds a call to a batch and waits for its result. The batch is performed by the `work` of its first call.
     ///
     /// - Returns: `nil` if the caller was cancelled before anything was sent.
-    /// - Throws: what the work answers; `cancelled` if the outcome is unknown.
+    /// - Throws: the error with which the work answered, or `cancelled` if the outcome is unknown.
     static func run(
         _ call: Call, with client: ZooKeeperClient, _ work: @escaping Work
     ) async throws(ZooKeeperError) -> Call.Answer? {
         if Task.isCancelled { return nil }
         let (batcher, ticket) = (client.locals[CallBatcher.self], BatchTicket(call))
         let batch = batcher.join(ticket, work, client.runtime)
-        // Throws only when the caller is cancelled.
+        // The wait throws only when the caller is cancelled.
         if let result = try? await ticket.outcome.wait() { return try result.get() }
         if batcher.withdraw(ticket, from: batch) { return nil }
         if Call.awaitsLastAnswer { await client.lastAnswer(ticket.outcome) }
         if let task = batcher.leave(ticket, batch) {
-            // As its own work would, it sees to what it may have done before the caller goes on.
+            // The last caller cancels the work and waits for it, so that the work can clean up before the call returns.
             task.cancel()
             return try await ticket.outcome.outcome().get()
         }
@@ -124,7 +124,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
         return batch
     }
 
-    /// Under the lock.
+    /// Starts the batch's task. The caller must hold the mutex `lanes`.
     private func start(_ batch: Batch?, _ key: Call.Key, _ runtime: any ClientRuntime) {
         guard let batch else { return }
         batch.task = Task(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
@@ -144,7 +144,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
         }
     }
 
-    /// Takes a call out of a batch that has not begun.
+    /// Removes a call from its batch. Returns `false` if the batch has already begun.
     private func withdraw(_ ticket: BatchTicket<Call>, from batch: Batch) -> Bool {
         lanes.withLock { _ in
             guard batch.phase != .begun else { return false }
@@ -154,7 +154,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
         }
     }
 
-    /// - Returns: the work, if this was its last caller.
+    /// Records that a caller no longer waits. Returns the batch's task if that was the last caller.
     private func leave(_ ticket: BatchTicket<Call>, _ batch: Batch) -> Task<Void, Never>? {
         lanes.withLock { _ in
             ticket.hasLeft.store(true, ordering: .releasing)

@@ -1,16 +1,17 @@
 import ConclaveClient
 import ConclaveSystem
 
-/// Tells whether a client has had its connection without a break since this was made.
+/// Tracks whether a client has been connected without interruption since this object was created.
 ///
-/// Failed requests do not tell that: one that is made without a connection waits for the next.
+/// The absence of failed requests does not prove that, because a request made while disconnected waits for a
+/// connection.
 final class ConnectionWitness: Sendable {
     private let loss = OneShot<Void>()
     private let task: Task<Void, Never>
 
     init(of client: ZooKeeperClient) {
         let first = client.state
-        // The iterator has every state from now on, however late the task begins.
+        // Create the iterator now, so that it buffers every change of state even if the task starts late.
         var states = client.states.makeAsyncIterator()
         if !Self.isConnected(first) { loss.fire(()) }
         task = Task.detached(executorPreference: client.runtime.executor) { [loss] in

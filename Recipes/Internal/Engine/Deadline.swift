@@ -2,43 +2,44 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// By when an attempt must have got what it wants.
+/// The point at which an attempt stops waiting and is cancelled.
 struct Deadline: Sendable {
     fileprivate enum End: Sendable {
         case never
         case at(Instant, on: any ClientRuntime)
-        /// When this client has no connection: a try does not wait for one.
+        /// The deadline passes as soon as the client has no connection. Non-blocking attempts use this.
         case disconnection(of: ZooKeeperClient, path: String)
     }
 
     private let end: End
-    /// Whether the caller has said how long to wait, if only "without a limit". Others do not outlast an outage.
+    /// Whether the call takes a timeout, even if that is `nil`. Only such calls wait out an outage for a new session.
     let isAsked: Bool
     /// Whether the timeout was zero: the call tries once, and its requests are not cut short.
     let isImmediate: Bool
 
-    /// For calls that take no timeout.
+    /// The deadline of calls that have no timeout parameter.
     static let never = Deadline()
 
     private init() { (end, isAsked, isImmediate) = (.never, false, false) }
 
-    /// - Parameter timeout: `nil` for never.
+    /// - Parameter timeout: the time from now, or `nil` for no limit.
     init(after timeout: Duration?, on runtime: any ClientRuntime) {
         end = timeout.map { .at(runtime.now.advanced(by: $0), on: runtime) } ?? .never
         isAsked = true
         isImmediate = timeout.map { $0 <= .zero } ?? false
     }
 
-    /// For a try: it ends with `connectionLoss` when there is no connection.
+    /// Creates the deadline of a non-blocking attempt, which fails with `connectionLoss` when there is no connection.
     ///
-    /// - Parameter path: of the recipe, for the error.
+    /// - Parameter path: the recipe's path, which the error names.
     init(whileConnected client: ZooKeeperClient, path: String) {
         (end, isAsked, isImmediate) = (.disconnection(of: client, path: path), false, false)
     }
 
-    /// Runs an attempt and cancels it when the deadline passes; the attempt learns from the flag why it was cancelled.
+    /// Runs an attempt and cancels it when the deadline passes. The `Expiry` tells the attempt whether a cancellation
+    /// came from the deadline.
     ///
-    /// A result that was ready in spite of the cancellation counts, so nothing that was got is thrown away.
+    /// If the attempt succeeds despite the cancellation, its result is returned, so an acquired lock is never leaked.
     func limit<R: Sendable>(
         _ attempt: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
@@ -82,9 +83,9 @@ struct Deadline: Sendable {
 }
 
 extension Deadline.End {
-    /// Waits for it; `false` if the task was cancelled first, because the attempt has ended.
+    /// Waits until the deadline passes. Returns `false` if the task is cancelled first, because the attempt has ended.
     fileprivate func comes() async -> Bool {
-        // Both throw only when cancelled.
+        // Both waits throw only when the task is cancelled.
         switch self {
         case .never: return false
         case .at(let moment, let runtime):
@@ -95,7 +96,7 @@ extension Deadline.End {
     }
 }
 
-/// Whether the deadline has passed, for the attempt that it cancels.
+/// A flag that tells a cancelled attempt whether its deadline has passed.
 final class Expiry: Sendable {
     private let flag = Atomic(false)
 

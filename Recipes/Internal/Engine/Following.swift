@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The session on which a sequence follows something, and the next when it is lost.
+/// Holds the session from which an async sequence reads, and switches to the next session when that one is lost.
 struct Following: Sendable {
     private let sessions: any SessionSource
     private(set) var client: ZooKeeperClient
@@ -11,10 +11,10 @@ struct Following: Sendable {
         client = sessions.session
     }
 
-    /// Whether to look again after an error: when there is a connection again, or another session. `false` when the task
-    /// was cancelled.
+    /// Recovers from an error by waiting for a connection or by switching to the next session.
     ///
-    /// - Throws: the error, or why the session is over, if nothing more can be seen.
+    /// - Returns: `true` if the caller should read again, or `false` if the task was cancelled.
+    /// - Throws: `error` if it is not recoverable, or the reason why the session ended if there is no next session.
     mutating func goesOn(after error: ZooKeeperError, at path: String) async throws(ZooKeeperError) -> Bool {
         var error = error
         if error.code.isWorthReconnecting {

@@ -3,29 +3,29 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Ends a call that has no end of its own at a moment when none of its bodies runs.
+/// Shuts down a long-running call gracefully: running bodies (the user's closures) finish, and no new body starts.
 final class GracefulEnd: Sendable {
     private struct State {
         var isClosed = false
         var running = 0
-        /// The first error of a body that has ended after the end was asked for.
+        /// The first error that a body threw after the shutdown was requested.
         var failure: (any Error)?
     }
 
     private let state = Mutex(State())
-    /// Fired when the end was asked for; `nil` for a call that only cancellation ends.
+    /// Fires when the shutdown is requested. It is `nil` for a call that only cancellation can end.
     private let closing: OneShot<Void>?
-    /// Fired when the end was asked for and no body runs.
+    /// Fires when the shutdown has been requested and no body is running.
     private let idle = OneShot<Void>()
 
-    /// One that never comes.
+    /// Creates an instance whose shutdown is never requested.
     init() { closing = nil }
 
     private init(_ closing: OneShot<Void>) { self.closing = closing }
 
-    /// Makes a call, and cancels it when `end` has returned and the bodies that had begun have ended.
+    /// Runs `call`, and cancels it once `end` has returned and all running bodies have finished.
     ///
-    /// - Throws: what the call or one of its last bodies throws. Returns when it was ended or the task was cancelled.
+    /// - Throws: the error of `call` or of one of its last bodies. A shutdown or a cancellation returns normally.
     static func run(
         at end: @escaping @Sendable () async throws -> Void, _ call: (GracefulEnd) async throws -> Void
     ) async throws {
@@ -33,7 +33,7 @@ final class GracefulEnd: Sendable {
         let result = await Scope.run {
             try await call(grace)
         } until: { () async throws(CancellationError) in
-            // However it ends, it has ended.
+            // An error from `end` requests the shutdown just as a return does.
             try? await end()
             if Task.isCancelled { throw CancellationError() }
             grace.update { $0.isClosed = true }
@@ -43,17 +43,17 @@ final class GracefulEnd: Sendable {
         }
         if let failure = grace.state.withLock({ $0.failure }) { throw failure }
         guard case .failure(let error) = result, !Task.isCancelled else { return }
-        // A hold that is lost on the way out costs nothing any more.
+        // Losing a hold does no harm once all bodies have finished.
         let isHarmless = error.isCancellation || (error as? ZooKeeperError)?.code == .holdLost
         guard grace.idle.value != nil, isHarmless else { throw error }
     }
 
-    /// See ``Duty/isStop(_:_:on:)``.
+    /// Returns whether a body threw `error` because of cancellation or the shutdown, rather than because it failed.
     func isStop(_ error: any Error, on client: ZooKeeperClient) async -> Bool {
         await Duty.isStop(error, closing, on: client.runtime)
     }
 
-    /// Does something that would outlast any outage, and cancels it if there is one after the end was asked for.
+    /// Runs work that would wait through any outage, and cancels it if the client is disconnected during the shutdown.
     func unlessCutOff(_ client: ZooKeeperClient, _ work: () async throws -> Void) async throws {
         guard let closing else { return try await work() }
         try await Scope.run(work) { () async throws(CancellationError) in
@@ -63,8 +63,8 @@ final class GracefulEnd: Sendable {
         }.get()
     }
 
-    /// Runs a body that the end waits for. Once the end was asked for none begins, and this returns only by cancellation, so
-    /// that the call begins nothing else.
+    /// Runs a body for which the shutdown will wait. Once the shutdown is requested, no body starts, and this method
+    /// suspends until it is cancelled, so that the caller starts no further work.
     func during<R>(on client: ZooKeeperClient, _ body: () async throws -> R) async throws -> R {
         if !update({ if !$0.isClosed { $0.running += 1 } }) {
             do {
@@ -83,7 +83,7 @@ final class GracefulEnd: Sendable {
         throw CancellationError()
     }
 
-    /// - Returns: whether the end was asked for.
+    /// Changes the state, and returns whether the shutdown has been requested.
     @discardableResult
     private func update(_ change: (inout State) -> Void) -> Bool {
         let (isClosed, running) = state.withLock { state in

@@ -2,14 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// What a session has found out about the nodes of its recipes, so that it need not ask each time. Forgetting costs requests,
-/// nothing else.
+/// A session's cache of facts about its recipes' nodes. Losing an entry costs extra requests, but is harmless.
 final class KnownNodes: SessionLocal {
-    /// Whether the servers may remove a node; see ``LastingNode``.
+    /// Why the servers will not delete a node as an empty container; see ``LastingNode``.
     enum Lasting: Equatable {
-        /// The node that this transaction has made is persistent or pinned.
+        /// The node that was created at this zxid is persistent, or has a persistent child that pins it.
         case stays(Zxid)
-        /// That node has been written and has never had a child.
+        /// The node that was created at this zxid has been written and has never had a child.
         case childless(Zxid)
 
         var creation: Zxid {
@@ -19,7 +18,7 @@ final class KnownNodes: SessionLocal {
         }
     }
 
-    /// Facts by path, of at most ``RecipeLimits/knownNodes`` nodes.
+    /// A cache by path, which is emptied when it would exceed ``RecipeLimits/knownNodes`` entries.
     final class Table<Fact: Sendable>: Sendable {
         private let facts = Mutex<[NodeName: Fact]>([:])
 
@@ -36,11 +35,12 @@ final class KnownNodes: SessionLocal {
     }
 
     let lasting = Table<Lasting>()
-    /// The version at which a node was found fit to give out sequence numbers as ids; `nil` inside if it cannot be read.
+    /// The data version at which a node was found suitable for generating sequential ids. A stored `nil` means that the
+    /// client may not read the node.
     let idVersions = Table<Int32?>()
-    /// Until when a parent is taken to exist; see ``ParentGuess``.
+    /// The time until which each parent is assumed to exist; see ``ParentGuess``.
     let parents = Table<Instant>()
-    /// The revisions in a value's history as this session's last publication has left them.
+    /// The range of revisions in each configuration's history after this session's last publication.
     let histories = Table<ClosedRange<Int32>>()
     let firstCome = Table<FirstComeParent.Sight>()
 }

@@ -3,14 +3,15 @@ import ConclaveCore
 import RecipeLayouts
 import Synchronization
 
-/// Keeps a node whose data or version is a recipe's state from being removed as a container.
+/// Prevents the servers from deleting, as an empty container, a node whose data or version is a recipe's state.
 ///
-/// A lock at `/billing/lock` makes `/billing` a container, as Curator does, so that locks leave nothing behind. The servers
-/// remove a container that has had children and has none, whatever its data is, and no `Stat` tells it from a persistent node.
-/// So whoever keeps state in a node that may be one gives it a persistent child, the *pin*, before that state is acknowledged.
+/// A lock at `/billing/lock` creates `/billing` as a container, as Curator does, so that locks leave nothing behind.
+/// The servers delete a container once its last child is gone, whatever its data, and a `Stat` does not distinguish a
+/// container from a persistent node. So before a recipe acknowledges state in a possible container, it gives the node a
+/// persistent child, the *pin*.
 ///
-/// Nodes that have never had a child get no pin, unless they are empty and were never written: then they may be containers
-/// whose first child is on its way.
+/// A node that has never had a child gets no pin, unless it is empty and has never been written. Such a node may be a
+/// container whose first child is about to be created.
 struct LastingNode: Sendable {
     static let pinName = RecipeMarks.pinName
 
@@ -24,18 +25,19 @@ struct LastingNode: Sendable {
         self.acl = acl
     }
 
-    /// Whether it is the root of the whole tree, which stays. That of a chroot is a node like others.
+    /// Whether the node is the root of the whole tree, which is never deleted. The root of a chroot is an ordinary
+    /// node.
     var isRoot: Bool { path == "/" && client.chroot == "/" }
 
-    /// Sees to it that the node with these facts stays.
+    /// Pins the node if `stat` shows that it may be a container.
     ///
-    /// - Throws: `noNode` if it has gone; `noAuth` if it is only a parent so far and the pin cannot be made.
+    /// - Throws: `noNode` if the node is gone, or `noAuth` if it has never had data and the pin cannot be created.
     /// - Cost: one or two requests for a node that may be a container, once in a session.
     func keep(_ stat: Stat) async throws(ZooKeeperError) {
         let known = client.locals[KnownNodes.self].lasting
         guard known[path] != .stays(stat.czxid) else { return }
         if stat.isOfSession || stat.version == 0 && stat.dataLength > 0 {
-            // Containers are made empty.
+            // Containers are created empty and are not ephemeral, so this node is not one.
             known[path] = .stays(stat.czxid)
         } else if stat.cversion == 0, stat.version != 0 {
             known[path] = .childless(stat.czxid)
@@ -43,10 +45,11 @@ struct LastingNode: Sendable {
             do throws(ZooKeeperError) {
                 try await pin()
             } catch let error where error.code == .noAuth && !stat.isOnlyParent {
-                // Whoever may write a value need not be allowed to make children. Such a node is an operator's, or its first
-                // writer has pinned it.
+                // A client may be allowed to write the value but not to create children. Such a node was created by an
+                // operator or pinned by its first writer, so the error is ignored.
             }
-            // Until it was pinned it could give way to a node with somebody's first value, which has version 0 too.
+            // Before the pin existed, the container may have been deleted and replaced by a node with another client's
+            // first value. That node also has version 0, so compare the creation zxids.
             if stat.version == 0, try await client.exists(path)?.czxid != stat.czxid {
                 throw ZooKeeperError(.noNode, path: path)
             }
@@ -54,13 +57,13 @@ struct LastingNode: Sendable {
         }
     }
 
-    /// Makes the pin, whatever the node is; throws `noNode` if that has gone.
+    /// Creates the pin without checking whether the node needs it. Throws `noNode` if the node is gone.
     func pin() async throws(ZooKeeperError) {
         guard !isRoot else { return }
         do {
             try await client.create(NodePath.text(of: Self.pinName, below: path), [], acl: acl)
         } catch let error where error.code == .nodeExists {
-            // Somebody else has made it.
+            // The pin already exists.
         } catch let error where error.code == .noAuth {
             throw ZooKeeperError(
                 .noAuth, path: path,
@@ -70,7 +73,7 @@ struct LastingNode: Sendable {
         }
     }
 
-    /// Makes the node, persistent, and what is missing above it.
+    /// Creates the node and any missing parents as persistent nodes.
     func create(_ bytes: [UInt8]) async throws(ZooKeeperError) -> Stat {
         let stat = try await Parents.around(path, with: client, acl: acl) { () async throws(ZooKeeperError) in
             try await client.create(path, bytes, acl: acl).stat
@@ -79,11 +82,12 @@ struct LastingNode: Sendable {
         return stat
     }
 
-    /// Writes to the node, so that it stays; throws `noNode` if there is none.
+    /// Writes the node at the expected version, and pins it if necessary. Throws `noNode` if the node does not exist.
     ///
     /// - Cost: one request, and one more the first time in a session.
     func write(_ bytes: [UInt8], version: Int32) async throws(ZooKeeperError) -> Stat {
-        // The version may come from a server that is further on than this session's.
+        // The caller may have read `version` from a server that is ahead of this one, so sync before reporting
+        // `noNode`.
         if try await !prepare(version: version) {
             try await client.sync(path)
             guard try await prepare(version: version) else { throw ZooKeeperError(.noNode, path: path) }
@@ -91,7 +95,7 @@ struct LastingNode: Sendable {
         return try await set(bytes, version: version)
     }
 
-    /// Writes to the node, or makes it.
+    /// Writes the node at any version, or creates it if it is missing.
     func put(_ bytes: [UInt8]) async throws(ZooKeeperError) -> Stat {
         while true {
             do throws(ZooKeeperError) {
@@ -107,7 +111,7 @@ struct LastingNode: Sendable {
         }
     }
 
-    /// Looks at the node, for after a write nothing would tell that it was empty; returns whether there is one.
+    /// Pins the node, if necessary, before a write hides that it was created empty. Returns whether the node exists.
     private func prepare(version: Int32?) async throws(ZooKeeperError) -> Bool {
         guard client.locals[KnownNodes.self].lasting[path] == nil else { return true }
         guard let stat = try await client.exists(path) else { return false }
@@ -121,11 +125,11 @@ struct LastingNode: Sendable {
         let stat = try await client.setData(at: path, to: bytes, version: version)
         do throws(ZooKeeperError) {
             if stat.czxid != seen, stat.version == 1, !stat.isOfSession {
-                // Another node than the one that was looked at, and nobody has looked at this one.
+                // This is the first write to a node that has not been checked, so it may be an unpinned container.
                 do throws(ZooKeeperError) {
                     try await pin()
                 } catch let error where error.code == .noAuth {
-                    // As in `keep`.
+                    // A client may be allowed to write the value but not to create children; see `keep`.
                 }
                 known[path] = .stays(stat.czxid)
             } else {

@@ -1,11 +1,11 @@
 import ConclaveCore
 
 extension NodeName {
-    /// Throws `badArguments` unless a child can have this name.
+    /// Throws `badArguments` unless this is a valid name for a node.
     ///
     /// - Parameters:
-    ///   - bearer: whose name it is, for the message: "a member".
-    ///   - path: of the recipe.
+    ///   - bearer: what is being named, for the error message, such as "a member".
+    ///   - path: the recipe's path, which the error names.
     func check(as bearer: String, at path: String) throws(ZooKeeperError) {
         if isPossible, NodePath("/" + text).violation == nil { return }
         throw ZooKeeperError(

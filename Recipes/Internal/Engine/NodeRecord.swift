@@ -1,15 +1,15 @@
 import ConclaveCore
 
-/// What a recipe keeps in a node as JSON, for clients of any language.
+/// A record that a recipe stores in a node as JSON, so that clients in any language can read it.
 protocol NodeRecord: Codable, ConfigurationValue {
-    /// Whether what was read makes sense, so that no arithmetic with it overflows.
+    /// Whether the decoded values are in range, so that arithmetic on them cannot overflow.
     var isSound: Bool { get }
 }
 
 extension NodeRecord {
-    /// - Parameter recipe: for the error, with its article.
+    /// Decodes and validates a record. `recipe` names the recipe in the error message, such as "a schedule".
     init(_ bytes: [UInt8], at path: String, of recipe: String) throws(ZooKeeperError) {
-        // The decoder's reason would quote the data, which may be somebody else's.
+        // Discard the decoder's error, because it would quote data that may belong to another application.
         guard let record = try? Self(configurationBytes: bytes), record.isSound else {
             throw ZooKeeperError(.dataInconsistency, path: path, message: "the node is not that of \(recipe)")
         }
@@ -26,6 +26,6 @@ extension NodeRecord {
 }
 
 extension String {
-    /// As much of a reason or an identity as a record keeps.
+    /// This string, truncated to the length that a record stores for a reason or an identity.
     var asRemark: String { String(prefix(bytes: RecipeLimits.remark.value)) }
 }

@@ -1,12 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Decides which parents are created in front of a request that needs them, before it is known whether they exist.
+/// Creates parents speculatively, in the same pipeline as the request that needs them, to save a round trip.
 ///
-/// First the parent alone, unless the session has used it lately. If the request misses it, all ancestors. If it does again,
-/// ``Parents`` makes them one by one, and tells what is in the way.
+/// The first try creates only the parent, unless the session has used it recently. If the request fails with `noNode`,
+/// the second try creates its ancestors too. After that, ``Parents`` creates them one by one and reports any error.
 struct ParentGuess {
-    /// Servers remove an empty container at their next check, once a minute by default.
+    /// How long a parent is assumed to exist after its last use. By default, servers delete empty containers once a
+    /// minute.
     private static let memory = Duration.seconds(5)
 
     private let path: String
@@ -18,8 +19,8 @@ struct ParentGuess {
     private var provided: Pending<CreatedNode>?
 
     /// - Parameters:
-    ///   - levels: how many nodes, from this one upwards, come and go together.
-    ///   - isMissing: whether it is known not to exist.
+    ///   - levels: how many nodes, from `path` upwards, are usually missing together. The first try creates them all.
+    ///   - isMissing: whether the parent is already known not to exist.
     init(
         _ path: String, of client: ZooKeeperClient, mode: CreateMode = .container, acl: [ACL], levels: Int = 1,
         isMissing: Bool = false
@@ -45,27 +46,27 @@ struct ParentGuess {
         if misses == 0, until.map({ $0 <= now }) ?? true {
             provided = Parents.provide(path, levels: levels, in: &pipeline, mode: mode, acl: acl)
         }
-        // Already, for the tasks that come before the answer.
+        // Cache the path before the reply arrives, so that concurrent tasks skip the create.
         if until != .distantFuture { known[path] = now.advanced(by: Self.memory) }
     }
 
-    /// The request has been answered.
+    /// Checks the result of the speculative create. It is called after the reply to the request that needed the parent.
     mutating func found() {
         guard let provided else { return }
-        // Who may not create it does not ask again: each refusal would stand in the audit log.
+        // If the create was forbidden, do not try it again, because each refusal appears in the audit log.
         if let code = provided.refusal, code != .nodeExists, code != .noNode { known[path] = .distantFuture }
         self.provided = nil
     }
 
-    /// A read has shown the parent.
+    /// Records that a read has just shown the parent to exist.
     func seen() {
         if known[path] != .distantFuture { known[path] = client.runtime.now.advanced(by: Self.memory) }
     }
 
-    /// The request has not found the parent.
+    /// Records that the request failed because the parent is missing, and moves on to the next way of creating it.
     mutating func missed(_ attempt: Attempt) async throws(ZooKeeperError) {
         found()
-        // What has been refused is not guessed again.
+        // If the servers have forbidden a speculative create, skip the second speculative try.
         misses += known[path] == .distantFuture && misses == 0 ? 2 : 1
         if misses > 1 { try await attempt.makeParents(path, mode) }
     }

@@ -1,16 +1,16 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Makes the nodes above contenders.
+/// Creates the missing ancestors of a recipe's nodes.
 enum Parents {
-    /// Makes the node at `path` and what is missing above it, the client's chroot included; content if all of it exists.
+    /// Creates the node at `path` and its ancestors, including the client's chroot, as far as they are missing.
     ///
-    /// Fails after ``RecipeLimits/attempts`` rounds: servers remove empty containers, so a parent just made may be gone
-    /// again.
+    /// Servers delete empty containers, so a new parent may vanish again. The call fails after about
+    /// ``RecipeLimits/attempts`` retries.
     ///
-    /// - Parameter mode: `.container` for parents of nodes that come and go: the server removes them when they have
-    ///   been empty for a while, unless a recipe has pinned them (``LastingNode``). Servers that do not know containers get
-    ///   persistent nodes.
+    /// - Parameter mode: `.container` for the parents of short-lived nodes. The servers delete such parents when they
+    ///   are empty, unless a recipe has pinned them (``LastingNode``). On servers without containers, persistent nodes
+    ///   are created instead.
     /// - Cost: one request if only the node itself is missing, two more for each level above it.
     static func make(
         _ path: String, with client: ZooKeeperClient, mode: CreateMode, acl: [ACL]
@@ -32,7 +32,7 @@ enum Parents {
                 case .nodeExists:
                     missing.removeLast()
                 case .noAuth:
-                    // Servers ask for the permission before they look whether the node exists.
+                    // Servers check the permission before existence, so the node may exist despite this error.
                     guard try await client.exists(next) != nil else { throw error }
                     missing.removeLast()
                 case .noNode:
@@ -48,9 +48,10 @@ enum Parents {
         throw ZooKeeperError(.noNode, path: path, message: "the parent nodes were deleted repeatedly")
     }
 
-    /// Adds the creates of a node and of its nearest ancestors, from the top down; those that exist refuse theirs.
+    /// Adds to `pipeline` the creates of `levels` nodes, from an ancestor down to `path`. The creates of existing nodes
+    /// fail harmlessly.
     ///
-    /// - Returns: the answer for the node itself; `nil` for the root.
+    /// - Returns: the pending reply for `path` itself, or `nil` if `path` is the root.
     @discardableResult
     static func provide(
         _ path: String, levels: Int, in pipeline: inout Pipeline, mode: CreateMode, acl: [ACL]
@@ -59,7 +60,7 @@ enum Parents {
         return nodes.reversed().map { pipeline.provide($0.text, mode: mode, acl: acl) }.last
     }
 
-    /// Makes a lasting node with `create`; if its parent is missing, that too, persistent, and the node again.
+    /// Runs `create`. If the parent of `path` is missing, creates it as a persistent node and runs `create` again.
     static func around<R>(
         _ path: String, with client: ZooKeeperClient, acl: [ACL], _ create: () async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
@@ -69,7 +70,7 @@ enum Parents {
                 return try await create()
             } catch {
                 rounds += 1
-                // What was found above it may have been a container that has gone since.
+                // Several retries may be needed, because an ancestor may be a container that is deleted meanwhile.
                 guard error.code == .noNode, rounds <= RecipeLimits.attempts.value, let parent = NodePath(path).parent
                 else { throw error }
                 try await make(parent.text, with: client, mode: .persistent, acl: acl)
@@ -77,7 +78,7 @@ enum Parents {
         }
     }
 
-    /// Persistent: what somebody has written into a connect string is to stay.
+    /// Creates the client's chroot. It is persistent, because a path in a connect string is meant to be permanent.
     private static func makeChroot(of client: ZooKeeperClient, _ acl: [ACL]) async throws(ZooKeeperError) {
         do {
             try await client.ensurePath("/", acl: acl)

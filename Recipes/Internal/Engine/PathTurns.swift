@@ -2,10 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Lets an owner, which is a client, work on a path once at a time, whoever asks for it.
+/// An async mutex for each pair of client (the *owner*) and path.
 ///
-/// ZooKeeper deletes by name: who looks whose a node is and then deletes it must not be overtaken by somebody who deletes it
-/// too, behind whom a third may have made another of that name. Other clients are other owners, so only the own one can.
+/// ZooKeeper deletes by name. If two tasks of one client both check that their session owns a node and then delete it,
+/// the second delete could hit a new node that another client has created in between. Tasks of other clients fail the
+/// ownership check, so only the tasks of one client need to be serialised.
 final class PathTurns: Sendable {
     static let shared = PathTurns()
 
@@ -14,11 +15,11 @@ final class PathTurns: Sendable {
         let path: NodeName
     }
 
-    /// Those who wait, for each path that somebody works on.
+    /// The waiting tasks for each locked key. A key without an entry is unlocked.
     private let waiting = Mutex<[Key: [CheckedContinuation<Void, Never>]]>([:])
 
-    /// Runs the work when nobody else works on the path. Waiting does not heed cancellation; it ends with the session at the
-    /// latest, because work that is an owner's requests does.
+    /// Runs `work` once no other task of `owner` is working on `path`. The wait ignores cancellation, but it cannot
+    /// outlast the session, because the work ahead of it consists of that session's requests.
     func run(
         at path: String, of owner: AnyObject, _ work: () async throws(ZooKeeperError) -> Void
     ) async throws(ZooKeeperError) {

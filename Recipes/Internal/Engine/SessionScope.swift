@@ -3,16 +3,16 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// An open scope of a session for a body without a hold: closing the client cancels the body, and waits for ``leave()``.
+/// Ties a user's body that holds no lock to a session: closing the client cancels the body, and waits for ``leave()``.
 final class SessionScope: Sendable {
     private let path: String
     /// Fired when the client is being closed, or the body has ended.
     private let end = OneShot<Void>()
     private let ticket: OpenScopes.Ticket?
-    /// The session that is kept open now; `nil` after ``leave()``.
+    /// The client whose `close()` currently waits for this scope, or `nil` after ``leave()``.
     private let present: Mutex<(client: ZooKeeperClient, ticket: OpenScopes.Ticket?)?>
 
-    /// - Parameter path: of the recipe, for the error.
+    /// - Parameter path: the recipe's path, which errors name.
     init(of client: ZooKeeperClient, at path: String) {
         self.path = path
         let ticket = client.scopes.enter(end)
@@ -20,7 +20,7 @@ final class SessionScope: Sendable {
         present = Mutex((client: client, ticket: ticket))
     }
 
-    /// Goes on with the session that has taken the place of a lost one.
+    /// Moves the scope to the session that has replaced a lost one.
     func move(to next: ZooKeeperClient) {
         let old = present.withLock { present -> (ticket: OpenScopes.Ticket?, isRefused: Bool)? in
             guard let old = present, old.client !== next else { return nil }
@@ -32,7 +32,7 @@ final class SessionScope: Sendable {
         if old?.isRefused == true { end.fire(()) }
     }
 
-    /// Runs the body in a child task; once.
+    /// Runs the body in a child task. It may be called only once.
     ///
     /// - Throws: what the body throws; `closed` if the client was closed before the body had ended.
     func run<R>(_ body: () async throws -> R) async throws -> R {

@@ -2,11 +2,11 @@ import ConclaveClient
 import ConclaveCore
 
 extension SessionSource {
-    /// A session that has a connection, however many are lost or never come to be until then: for a call that has sent nothing
-    /// yet, and cannot change its session once it has.
+    /// Waits for a connected session, skipping sessions that expire or never connect. A call that cannot switch
+    /// sessions after its first request uses this before it starts.
     ///
-    /// - Parameter path: of the recipe, for the error.
-    /// - Throws: `deadlineExceeded`, `cancelled`, or why there is no other session.
+    /// - Parameter path: the recipe's path, which errors name.
+    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that ended the last session if there is no next one.
     func connectedSession(by deadline: Deadline, for path: String) async throws(ZooKeeperError) -> ZooKeeperClient {
         let present = session
         switch present.state {

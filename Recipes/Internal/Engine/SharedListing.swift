@@ -1,9 +1,9 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The children of a node after a sync, for all tasks of a session that ask at the same time.
+/// A listing of a node's children after a sync, shared by all tasks of a session that request it at the same time.
 ///
-/// A lost connection, or a deadline that many share, leaves a crowd of attempts each of which looks for its own node.
+/// After a lost connection or a common timeout, many attempts look for their nodes at once. They need only one listing.
 struct SharedListing: Sendable {
     private struct Question: BatchedCall {
         typealias Answer = SharedListing
@@ -13,11 +13,11 @@ struct SharedListing: Sendable {
         var share: Int { 0 }
     }
 
-    /// In any order; none if there is no parent.
+    /// The children's names in any order. The array is empty if the parent does not exist.
     let names: [String]
     private let byID: [NodeName: [String]]
 
-    /// A listing that is asked for after this call has begun.
+    /// Returns a listing that was requested after this call began, so it reflects the caller's earlier requests.
     static func below(_ path: String, with client: ZooKeeperClient) async throws(ZooKeeperError) -> SharedListing {
         let listing = try await CallBatcher.run(Question(key: NodeName(path)), with: client) { tickets in
             let result: Result<SharedListing, ZooKeeperError>
@@ -41,6 +41,6 @@ struct SharedListing: Sendable {
         byID = Dictionary(grouping: names) { NodeName(HandOver.id(of: $0) ?? "") }
     }
 
-    /// The nodes that an attempt has made.
+    /// Returns the names of the children that contain the attempt's id.
     func names(of attempt: AttemptID) -> [String] { byID[NodeName(attempt.text)] ?? [] }
 }

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 
-/// A user's job or step has taken longer than it may.
+/// The error for a user's job or step that has exceeded its time limit.
 package struct TimeLimit: Error, CustomStringConvertible {
     let limit: Duration
 
@@ -12,11 +12,12 @@ package struct TimeLimit: Error, CustomStringConvertible {
             + (milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms")
     }
 
-    /// Runs a body, and cancels it when its time is over. Then it is waited for, and has failed however it ends.
+    /// Runs a body, and cancels it when the limit passes. The call then waits for the body to end, and throws
+    /// `TimeLimit` even if the body succeeds.
     ///
     /// - Parameters:
-    ///   - limit: `nil` for none.
-    ///   - expiry: is fired before the body is cancelled.
+    ///   - limit: the allowed time, or `nil` for no limit.
+    ///   - expiry: fires just before the body is cancelled.
     package static func run(
         _ limit: Duration?, on runtime: any ClientRuntime, expiry: OneShot<Void> = OneShot(),
         _ body: () async throws -> Void

@@ -5,14 +5,15 @@ import FoundationEssentials
 import Foundation
 #endif
 
-/// How the values of a `Codable` type are kept in nodes. That depends on the type alone, not on what its user knows of it.
+/// Converts values to and from the bytes of a node. Conformances are looked up at run time, so a type has the same
+/// encoding even where generic code knows it only as `Codable`.
 struct ValueCoding<Value>: Sendable {
     let value: @Sendable ([UInt8]) throws -> Value
     let bytes: @Sendable (Value) throws -> [UInt8]
 }
 
 extension ValueCoding where Value: Codable & Sendable {
-    /// Keys are sorted, so that equal values give equal bytes.
+    /// The JSON coding. Keys are sorted, so that equal values give equal bytes.
     static var json: Self {
         Self {
             try JSONDecoder().decode(Value.self, from: Data($0))
@@ -23,10 +24,11 @@ extension ValueCoding where Value: Codable & Sendable {
         }
     }
 
-    /// For items and changes of a type that need not name ``QueueItem``.
+    /// The type's ``QueueItem`` coding if it conforms. Otherwise `Data` is stored unchanged, and other types as JSON.
     static var codableItem: Self { (Value.self as? any QueueItem.Type)?.itemCoding as? Self ?? ordinary }
 
-    /// For values of a type that need not name ``ConfigurationValue``.
+    /// The type's ``ConfigurationValue`` coding if it conforms. Otherwise `Data` is stored unchanged, and other types
+    /// as JSON.
     static var codableConfiguration: Self {
         (Value.self as? any ConfigurationValue.Type)?.configurationCoding as? Self ?? ordinary
     }

@@ -4,7 +4,7 @@ import ConclaveCore
 extension ZooKeeperClient {
     // MARK: - Reading
 
-    /// The data of a node; `nil` if there is none.
+    /// Returns the data of a node, or `nil` if the node does not exist.
     func dataIfPresent(at path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
         -> NodeData?
     {
@@ -15,7 +15,7 @@ extension ZooKeeperClient {
         }
     }
 
-    /// The children of a node; none if it does not exist.
+    /// Returns the children of a node, or an empty array if the node does not exist.
     func childrenIfPresent(of path: String) async throws(ZooKeeperError) -> [String] {
         do {
             return try await children(of: path).names
@@ -24,8 +24,8 @@ extension ZooKeeperClient {
         }
     }
 
-    /// The data of nodes, at most a hundred to a request and fewer if they are large; `nil` for those that are missing or
-    /// must not be read.
+    /// Reads many nodes, at most a hundred in each request and fewer if they are large. The result is `nil` for a node
+    /// that is missing or that the client may not read.
     func dataOfMany(_ paths: [String]) async throws(ZooKeeperError) -> [NodeData?] {
         var nodes: [NodeData?] = []
         nodes.reserveCapacity(paths.count)
@@ -40,17 +40,17 @@ extension ZooKeeperClient {
         return nodes
     }
 
-    /// What a look at one of many nodes has brought.
+    /// The result of reading and watching one of many nodes.
     struct Look: Sendable {
-        /// In the list that was asked for.
+        /// The node's index in the list of requested paths.
         let place: Int
-        /// `nil` if it is missing or must not be read.
+        /// The node's data, or `nil` if the node is missing or the client may not read it.
         var node: NodeData?
         var watch: Watch?
         var error: ZooKeeperError?
     }
 
-    /// Reads nodes with a watch on each, at most ``RecipeLimits/readBatch`` under way at a time; in any order.
+    /// Reads and watches nodes, with at most ``RecipeLimits/readBatch`` requests in flight. The results are unordered.
     func look(at paths: [String]) async -> [Look] {
         await withTaskGroup(of: Look.self, returning: [Look].self) { group in
             var looks: [Look] = []
@@ -74,23 +74,23 @@ extension ZooKeeperClient {
 
     // MARK: - Removing
 
-    /// Deletes a node, content if it is gone already.
+    /// Deletes a node, and succeeds if the node is already gone.
     func deleteIfPresent(_ path: String) async throws(ZooKeeperError) {
         do {
             try await delete(path)
         } catch let error where error.code == .noNode {
-            // Gone is what was wanted.
+            // The node is already gone, which is the goal.
         }
     }
 
-    /// Deletes every child that bears the id of an attempt, after a sync.
+    /// Syncs, and then deletes every child of `parent` that has the attempt's id in its name.
     func sweep(below parent: String, after attempt: AttemptID) async throws(ZooKeeperError) {
         for name in try await SharedListing.below(parent, with: self).names(of: attempt).sorted() {
             try await deleteIfPresent(NodePath.text(of: name, below: parent))
         }
     }
 
-    /// Deletes a node if it is an ephemeral one of this session, and of this incarnation if one is given; after a sync.
+    /// Syncs, and then deletes the node if this session owns it. If `incarnation` is given, the `czxid` must match.
     func disown(_ path: String, incarnation: Zxid?) async throws(ZooKeeperError) {
         try await PathTurns.shared.run(at: path, of: self) { () async throws(ZooKeeperError) in
             try await sync(path)
@@ -103,7 +103,7 @@ extension ZooKeeperClient {
 }
 
 extension ZooKeeperError {
-    /// Why a try ends that finds no connection.
+    /// Returns the error for a non-blocking attempt that has no connection.
     static func noConnectionForTry(at path: String) -> ZooKeeperError {
         ZooKeeperError(
             .connectionLoss, path: path,
@@ -112,8 +112,8 @@ extension ZooKeeperError {
 }
 
 extension Cleaner {
-    /// Starts to delete a node if it is an ephemeral one of the client's session, and of this incarnation if one is
-    /// given.
+    /// Deletes a node in the background if the client's session owns it. If `incarnation` is given, the node's `czxid`
+    /// must match.
     @discardableResult
     func disown(_ path: String, incarnation: Zxid? = nil) -> Task<Void, Never> {
         start { client throws(ZooKeeperError) in try await client.disown(path, incarnation: incarnation) }

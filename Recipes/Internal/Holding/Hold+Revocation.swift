@@ -3,8 +3,8 @@ import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 
-/// Being asked to give something up, in the way of Curator's `Revoker`: the request is written over the data of the
-/// holder's node.
+/// A request that a holder release its lock. As with Curator's `Revoker`, the request is a fixed message that
+/// overwrites the data of the holder's node.
 enum Revocation {
     static let message = ContenderMarks.revocation
 
@@ -30,7 +30,7 @@ enum Revocation {
 }
 
 extension Hold {
-    /// Waits until somebody asks for it; `false` if it ends first.
+    /// Waits until another client requests the release of this hold. Returns `false` if the hold ends first.
     func waitForRevocation() async throws(CancellationError) -> Bool {
         let result = await withTaskGroup(of: Bool?.self, returning: Bool?.self) { group in
             group.addTask { [self] in (try? await ending.wait()).map { _ in false } }
@@ -48,7 +48,8 @@ extension Hold {
         return result
     }
 
-    /// `false` when it cannot be found out any more: cancelled, or the node or the session has gone.
+    /// Watches the node at `path` until it contains a revocation request. Returns `false` if the task is cancelled, or
+    /// if the hold, the node or the session ends first.
     private func isAsked(at path: String) async -> Bool {
         while isLive, !Task.isCancelled {
             do throws(ZooKeeperError) {

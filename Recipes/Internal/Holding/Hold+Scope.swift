@@ -3,9 +3,10 @@ import ConclaveCore
 import ConclaveSystem
 
 extension Hold {
-    /// Competes for a hold, on one session after the other if it waits, and tells the instruments of it.
+    /// Runs `body`, which competes for a hold, in an ``Attempt``, and reports the wait to the client's instruments. If
+    /// the session expires, a blocking attempt starts again on the next session of `sessions`, if there is one.
     ///
-    /// - Parameter recipe: what they call it; `nil` for a hold that only serves another recipe.
+    /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
     static func acquire(
         _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
         _ patience: AttemptPatience, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
@@ -31,10 +32,10 @@ extension Hold {
         }
     }
 
-    /// Runs the body, cancels it when the hold is lost, gives the hold up afterwards.
+    /// Runs the body, cancels it if the hold is lost, and releases the hold after the body has ended.
     ///
-    /// - Parameter isNested: whether a scope around this one holds, which was joined for it.
-    /// - Throws: `holdLost` if the hold has ended before the body, as far as the end of the body or the release shows it.
+    /// - Parameter isNested: whether this is an inner scope of a reentrant lock, for which ``join()`` was called.
+    /// - Throws: `holdLost` if the hold was lost before the body ended, including a loss that only the release reveals.
     func scope<R>(isNested: Bool = false, _ body: () async throws -> R) async throws -> R {
         let holds = TaskHolds.current + [HeldScope(first: self)]
         let (recipeTrace, client) = (recipeTrace, client)
@@ -50,11 +51,14 @@ extension Hold {
         return try result.get()
     }
 
-    /// The same for work that judges a loss by itself. The client is not closed before it returns.
+    /// Runs the body like ``scope(isNested:_:)``, but leaves it to the caller to check for a loss.
+    ///
+    /// The body runs in a child task. That task is cancelled if the caller is cancelled, the hold is lost or the client
+    /// starts to close. In every case the release waits until the body has ended.
     func run<R>(isNested: Bool = false, _ body: () async throws -> R) async -> Result<R, any Error> {
         let scopes = scopes
         scopes.enter()
-        // A scope inside of another is waited for with that one.
+        // The ticket makes the client's `close()` wait for this scope. An inner scope is covered by the outer ticket.
         let ticket = isNested ? nil : client.scopes.enter(scopes.interruption)
         defer { ticket?.leave() }
         guard isNested || ticket != nil else {
@@ -68,17 +72,18 @@ extension Hold {
             try await scopes.interruption.wait()
             return true
         }
-        // A body that was cut short has not done its work, unless its caller wanted that too.
+        // A body that was cancelled by the closing client may be incomplete. Report that as a loss, unless the caller
+        // was cancelled too.
         if scopes.interruption.value != nil, !Task.isCancelled { latest.lose(.sessionOver) }
         latest.noticeLapse()
         if scopes.isLast(ownerLeaves: !isNested) {
-            // In this order: a change of the mode that is under way fails, or has left the next hold.
+            // Release the original hold first. A concurrent downgrade then either fails or has already set `latest`.
             await release()
             await latest.release()
         }
         return result
     }
 
-    /// Counts one more scope on it; `false` if it has ended or is about to.
+    /// Registers a nested scope on this hold. Returns `false` if the hold has ended or its last scope has finished.
     func join() -> Bool { isLive && scopes.join() }
 }

@@ -3,28 +3,38 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Something held: the common part of lock grants and terms of leadership.
+/// A granted lock, lease or term of leadership, from the grant until its end.
 ///
-/// It ends once, by release or by loss (S9), and then stays ended. Loss is noticed in three ways: the client's hold
-/// window lapses, the session ends, or the node that stands for the hold is removed by somebody.
+/// A hold ends exactly once, by release or by loss. It is lost when the hold window lapses, the session ends, or
+/// another client deletes its node.
+///
+/// **The hold window** protects against a holder that is cut off from the servers. When that holder's session expires,
+/// the servers delete its node and the next contender gets the lock. A session cannot expire until one session timeout
+/// after the ensemble's leader last heard from it. So the client trusts the session (`client.isHolding`) only until the
+/// send time of the last request that the leader has confirmed, plus the session timeout, minus a margin. At that time
+/// the client's own clock ends the hold, before any other client can be granted the lock.
+///
+/// The window cannot stop a process that pauses between checking and acting, or one whose node another client deletes.
+/// Only the fencing ``token`` and ``guarded(_:)`` keep such late writes out. `docs/Safety.md` states these guarantees
+/// as S3, S4, S5 and S9.
 package final class Hold: Sendable {
-    /// How it ended.
+    /// How a hold ended.
     package enum Ending: Hashable, Sendable {
         case released
         case lost(HoldLoss)
     }
 
     let client: ZooKeeperClient
-    /// The nodes that stand for the hold: it lasts while all of them exist.
+    /// The ephemeral nodes that represent the hold. The hold lasts only while all of them exist.
     package let nodes: [HeldNode]
     package let token: FencingToken
     package let session: SessionID
     let removal: HoldRemoval.Rule
-    /// A node that says that the hold lasts; it goes with a release and stays behind after a loss.
+    /// The path of the lock delay's marker, if any. A release deletes the marker, and a loss leaves it in place.
     let marker: String?
-    /// How the next in its queue hears of a release; `nil` if by a listing.
+    /// The optimisation that tells the next contender of a release. If it is `nil`, the release is a plain delete.
     private let notifier: ReleaseNotifier?
-    /// What instruments hear of it.
+    /// Reports the hold's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
     private let start: Instant
     let ending = OneShot<Ending>()
@@ -34,19 +44,20 @@ package final class Hold: Sendable {
     private let isUpgraded = Atomic(false)
     /// Tracks a deliberate replacement of the node by another, which never happens to an exclusive lock.
     let replacement = NodeReplacement()
-    /// Only the first try tells anything by finding no node: a later one may follow its success.
+    /// Whether a delete has been attempted. Only on the first attempt does a missing node mean that another client
+    /// deleted it, because a retry may follow a successful delete whose reply was lost.
     private let hasTriedRemoval = Atomic(false)
-    /// Whether the release has found that somebody had removed a node before.
+    /// Whether the release found that another client had already deleted one of the nodes.
     private let wasFoundRemoved = Atomic(false)
-    /// How many requests may still be checked against its node: guarded writes under way, and sequencers that were handed out.
+    /// The number of guarded writes in flight plus sequencers handed out. Both depend on the existence of the node.
     private let dependents = Atomic(0)
 
-    /// How long the own node goes unwatched: shorter holds cost no request for the watch.
+    /// How long a hold waits before it watches its own node, so that short holds save that request.
     static let unwatchedTime = Duration.milliseconds(20)
 
     /// - Parameters:
-    ///   - nodes: at least one.
-    ///   - scopes: those of the hold whose place it takes.
+    ///   - nodes: must not be empty.
+    ///   - scopes: after a downgrade, the scopes of the hold that this one replaces.
     init(
         client: ZooKeeperClient, nodes: [HeldNode], token: FencingToken, removal: HoldRemoval.Rule,
         marker: String? = nil, recipeTrace: RecipeTrace? = nil, notifier: ReleaseNotifier? = nil,
@@ -75,42 +86,41 @@ package final class Hold: Sendable {
             notifier: notifier)
     }
 
-    /// The path of the recipe; where several are held together, of the first.
+    /// The path of the lock, or of the first lock if several are held together.
     var parent: String { nodes[0].parent }
 
-    /// The path of the node that stands for the hold, or of the first of them.
+    /// The path of the hold's first node.
     var path: String { nodes[0].path }
 
-    /// Whether others may hold too.
+    /// Whether other clients may hold the same locks at the same time.
     package var isShared: Bool { nodes.allSatisfy(shares) }
 
-    /// Whether others may hold where this node is.
+    /// Whether other clients may hold the lock of `node` at the same time.
     func shares(_ node: HeldNode) -> Bool { node.isShared && !isUpgraded.load(ordering: .acquiring) }
 
-    /// A shared hold before which nobody is left holds exclusively from now on.
+    /// Turns a shared hold into an exclusive one. The caller has checked that no earlier reader remains.
     func becomeExclusive() {
         isUpgraded.store(true, ordering: .releasing)
         HoldRegistry.shared.tellOvertaken(by: self)
     }
 
-    /// Whether nobody else can hold now, as far as this side can know: not ended, and within the hold window.
+    /// Whether the hold has not ended and the hold window is open, so that no other client can hold the lock now.
     package var isHeld: Bool { ending.value == nil && client.isHolding }
 
-    /// Whether it lasts and this is its node.
+    /// Whether the hold is live and `node` is the `Stat` of its node.
     func stands(for node: Stat) -> Bool {
         isLive && session == node.ephemeralOwner && token == FencingToken(node.czxid)
     }
 
-    /// How it ended, if it has.
+    /// How the hold ended, or `nil` while it is live.
     package var end: Ending? { ending.value }
 
-    /// Whether it has neither been given up nor lost.
+    /// Whether the hold has been neither released nor lost.
     package var isLive: Bool { ending.value == nil }
 
-    /// Whether it has been given up.
     var wasReleased: Bool { ending.value == .released }
 
-    /// Why it was lost; `nil` while it is held and after a release that has found its nodes.
+    /// Why the hold was lost, or `nil` while it is live and after a normal release.
     var loss: HoldLoss? {
         if case .lost(let loss) = ending.value { return loss }
         return wasFoundRemoved.load(ordering: .acquiring) ? .nodeRemoved : nil
@@ -118,7 +128,9 @@ package final class Hold: Sendable {
 
     // MARK: - Beginning
 
-    /// Starts to look out for the end. Detached, so that nothing of the caller's task reaches the look-out.
+    /// Starts to monitor the hold window, the session and the hold's nodes, independently of the caller's task.
+    ///
+    /// - Parameter ownWatch: a watch that the contender has already set on the first node, if any.
     func begin(ownWatch: Watch?) {
         recipeTrace?.record(.granted, since: recipeTrace?.start, token: token, to: client)
         HoldRegistry.shared.insert(self)
@@ -139,7 +151,7 @@ package final class Hold: Sendable {
 
     private func watchOwnNode(_ path: String, _ armed: Watch?) async {
         var watch = armed
-        // Throws only when cancelled, because the hold has ended.
+        // The sleep throws only if this task is cancelled, which means that the hold has ended.
         if watch == nil, (try? await client.runtime.sleep(for: Self.unwatchedTime)) == nil { return }
         while isLive {
             do throws(ZooKeeperError) {
@@ -153,7 +165,8 @@ package final class Hold: Sendable {
                 watch = change
             } catch {
                 watch = nil
-                // Else cancelled because the hold ended, or the session is over, which the other look-out tells.
+                // Retry after a reconnection. Otherwise the hold has ended, or the session has, which the observer of
+                // the hold window reports.
                 guard error.code.isWorthReconnecting, await client.isConnectedAgain() else { return }
             }
         }
@@ -161,8 +174,10 @@ package final class Hold: Sendable {
 
     // MARK: - Ending
 
-    /// - Parameter isRemoving: whether ``remove(_:)`` follows.
-    /// - Returns: `false` if it had ended before.
+    /// Marks the hold as ended. A loss also cancels the bodies that run under the hold.
+    ///
+    /// - Parameter isRemoving: whether the caller will delete the node next.
+    /// - Returns: `false` if the hold had already ended.
     func finish(_ how: Ending, isRemoving: Bool = false) -> Bool {
         guard ending.fire(how) else { return false }
         HoldRegistry.shared.remove(self)
@@ -176,28 +191,31 @@ package final class Hold: Sendable {
         return true
     }
 
-    /// Ends it as lost, unless it has ended already.
+    /// Ends the hold as lost, unless it has already ended.
     func lose(_ loss: HoldLoss) {
         if loss == .nodeRemoved, handleRemovalByReplacement() { return }
         guard finish(.lost(loss)) else { return }
         monitors.stop()
-        // The session may live on: without this its nodes would stand in everybody's way.
+        // The session may still be alive, so delete the remaining nodes, which would block all other contenders.
         if loss == .windowLapsed || loss == .nodeRemoved && nodes.count > 1 { discardNodes() }
     }
 
-    /// After a loss: the marker stays.
+    /// Deletes the nodes of a lost hold in the background. The marker stays, so that the lock delay takes effect.
     private func discardNodes() {
         client.cleaner.start { [self] client throws(ZooKeeperError) in
             _ = try await HoldRemoval(nodes: nodes, rule: removal, token: token, marker: nil).run(client)
         }
     }
 
-    /// Gives it up and removes the node; one request. Returns when the server has answered, or when there is no
-    /// connection or a cancelled task has waited long enough, in which cases the removal goes on by itself.
+    /// Ends the hold, and then deletes its node with one request.
+    ///
+    /// Normally the call returns when the server has replied. If the connection is lost or the task is cancelled, it
+    /// may return earlier, and a background task retries until the node is gone or the session has ended. A retry after
+    /// a lost reply is harmless, because ``HoldRemoval`` never deletes the node of a later hold.
     func release() async {
         noticeLapse()
         guard finish(.released, isRemoving: true) else { return }
-        // Not earlier: to drop a watch that has not fired costs a request.
+        // Stop the monitors only after the delete, because removing a watch that has not fired costs a request.
         defer { monitors.stop() }
         guard !Task.isCancelled, !client.lacksConnection else {
             return await client.wait(for: removeInBackground())
@@ -205,7 +223,8 @@ package final class Hold: Sendable {
         let sent = await sendNotifyingDelete()
         if await sent?.succeeds() == true { return notifier?.waiter?.leave(.deleted) ?? () }
         do {
-            // Only the answer to this request tells of a removal: a cancellation must not drop it.
+            // Wait for the reply even if the task is cancelled: only this reply shows whether the node was already
+            // gone.
             try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(after: sent) }
         } catch {
             if Cleaner.retries(after: error) || error.code == .cancelled { removeInBackground() }
@@ -219,19 +238,19 @@ package final class Hold: Sendable {
         return client.cleaner.repair("remove the marker of the lock delay", at: parent, remove)
     }
 
-    /// Gives it up and leaves its node in place.
+    /// Ends the hold as released without deleting its node.
     ///
-    /// - Throws: `holdLost` if it had ended before.
+    /// - Throws: `holdLost` if the hold had already ended.
     func releaseKeepingNode() throws(ZooKeeperError) {
         noticeLapse()
         guard finish(.released) else { throw lostError() }
         monitors.stop()
     }
 
-    /// Gives it up and has other work remove the node, along with what belongs to it. Work whose outcome is not known
-    /// is repeated in the background until it is; without a connection it is left to the background.
+    /// Ends the hold and runs `work`, which must delete the node and may change related nodes too. If there is no
+    /// connection or the outcome is unknown, `work` is retried in the background.
     ///
-    /// - Throws: `holdLost` if it had ended before; what the work throws, in which case nothing has been removed.
+    /// - Throws: `holdLost` if the hold had already ended, or the error of `work`, in which case nothing was deleted.
     func release(to action: String, by work: @escaping Cleaner.Work) async throws(ZooKeeperError) {
         try releaseKeepingNode()
         // The repair is registered first, so that a concurrent close also waits for the first attempt.
@@ -249,7 +268,7 @@ package final class Hold: Sendable {
         }
     }
 
-    /// Gives it up without waiting: for handles that are dropped.
+    /// Releases the hold in the background. It is called when the user drops a grant without releasing it.
     func abandon() {
         guard scopes.isLast(ownerLeaves: true), finish(.released, isRemoving: true) else { return }
         monitors.stop()
@@ -258,18 +277,19 @@ package final class Hold: Sendable {
 
     private func nodeIsGone() { if !replacement.isInProgress { lose(.nodeRemoved) } }
 
-    /// Sends the first try of a removal, if the hold stands in a queue.
+    /// Sends the first delete through the notifier. Returns `nil` if the caller must send a plain delete instead.
     private func sendNotifyingDelete() async -> Pending<[OperationResult]>? {
         guard let notifier, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
         // A receipt would let the next candidate skip the listing, which tells it to raise its term.
         guard !replacement.mayRecreateNode else { return nil }
-        // With a dependent the next holder of this session waits for the answer: nothing is to pass the check behind it.
+        // If a guarded write or a sequencer depends on the node, the next local waiter must wait for the reply to the
+        // delete. Otherwise the old holder's write could pass its check after the next hold has begun.
         return await notifier.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,
             isQuiet: dependents.load(ordering: .sequentiallyConsistent) == 0, with: client)
     }
 
-    /// As a release does.
+    /// Deletes the hold's nodes and its marker. The background task calls this again after each lost connection.
     @Sendable
     private func remove(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
         try await remove(after: await sendNotifyingDelete())
@@ -279,7 +299,7 @@ package final class Hold: Sendable {
         let isFirst = !hasTriedRemoval.exchange(true, ordering: .acquiringAndReleasing)
         defer { notifier?.waiter?.leave(.unknown) }
         func noteRemoval() {
-            // During a replacement the transaction may have been faster.
+            // During a replacement, the replacing transaction may have deleted the node, which is not a loss.
             guard isFirst, !replacement.isInProgress else { return }
             wasFoundRemoved.store(true, ordering: .releasing)
         }
@@ -298,7 +318,8 @@ package final class Hold: Sendable {
 
     // MARK: - Fencing
 
-    /// Sends operations that take effect only while the hold lives, in one transaction (S3).
+    /// Sends the operations in one transaction with a check of the hold's nodes, so that they take effect only while
+    /// the hold exists on the servers.
     package func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
         addDependent()
         defer { dependents.subtract(1, ordering: .sequentiallyConsistent) }
@@ -312,38 +333,39 @@ package final class Hold: Sendable {
             let isOvertaken = error.code == .badVersion && error.path == parent && guards.count > nodes.count
             guard nodeIsGone || isOvertaken else { throw error }
             lose(.nodeRemoved)
-            // If it was no later holder who wrote to the parent, the node is still there.
+            // The parent may have been written by a client that is not a later holder. The node then still exists.
             if isOvertaken { discardNodes() }
             throw lostError()
         }
     }
 
-    /// Counts something that is going to be checked against its node.
+    /// Counts a guarded write or a sequencer that will be checked against the hold's node.
     func addDependent() { dependents.add(1, ordering: .sequentiallyConsistent) }
 
-    /// Ends it if the hold window has closed. A process that has paused may come here before its look-out has woken.
+    /// Ends the hold if the hold window has lapsed. After a pause of the process, this can run before the monitor
+    /// wakes.
     func noticeLapse() {
         if !client.isHolding { lose(client.state.isOver ? .sessionOver : .windowLapsed) }
     }
 
-    /// Throws unless it is held now.
+    /// Throws `holdLost` unless the hold is live and the hold window is open.
     func confirm() throws(ZooKeeperError) {
         noticeLapse()
         guard isLive else { throw lostError() }
     }
 
-    /// What is thrown when the hold was needed and has ended.
+    /// Returns the error for an operation that needed this hold after it had ended.
     func lostError(underlying: (any Error)? = nil) -> ZooKeeperError {
         let reason = loss?.description ?? "it had been released"
         return ZooKeeperError(.holdLost, path: path, message: "the hold has ended: \(reason)", underlying: underlying)
     }
 }
 
-/// A node that stands for a hold, or for a part of it.
+/// One of the ephemeral nodes that represent a hold.
 package struct HeldNode: Hashable, Sendable {
-    /// The path of the recipe.
+    /// The path of the lock to which the node belongs.
     let parent: String
     package let path: String
-    /// Whether others may hold at the same path.
+    /// Whether other clients may hold the same lock at the same time.
     let isShared: Bool
 }

@@ -1,7 +1,8 @@
 import ConclaveClient
 import Synchronization
 
-/// What looks out for the end of one hold: observers, which cost no task while nothing happens, and tasks.
+/// Owns the observers and tasks that detect the loss of one hold, so that they can be stopped together. An observer is
+/// a callback, which needs no task while nothing happens.
 final class HoldMonitors: Sendable {
     private struct State {
         var isStopped = false
@@ -12,25 +13,26 @@ final class HoldMonitors: Sendable {
 
     private let state = Mutex(State())
 
-    /// Calls the observer when the hold window has closed or the session is over; on any thread.
+    /// Calls the observer, on any thread, when the hold window lapses or the session ends.
     func observeWindow(of client: ZooKeeperClient, _ observer: @escaping @Sendable (HoldEnd) -> Void) {
         let number = client.driver.observeHoldEnd(observer)
         keep { $0.window = (client, number) }
     }
 
-    /// Keeps a watch armed, and calls the observer when it has fired or ended; on any thread.
+    /// Retains a watch so that it stays set, and calls the observer, on any thread, when the watch fires or ends.
     func observe(_ watch: Watch, _ observer: @escaping @Sendable (Watch) -> Void) {
         keep { $0.watch = watch }
         watch.whenSettled { [self] in state.withLock { $0.watch }.map(observer) }
     }
 
-    /// Runs work until it ends or is stopped. Detached, so that nothing of the caller's task reaches it.
+    /// Runs `work` until it returns or ``stop()`` is called. The task is detached, so it inherits neither the caller's
+    /// cancellation nor its task-local values.
     func start(on runtime: any ClientRuntime, _ work: @escaping @Sendable () async -> Void) {
         let task = Task.detached(executorPreference: runtime.executor, operation: work)
         keep { $0.tasks.append(task) }
     }
 
-    /// Ends all that there is, and all that comes later.
+    /// Stops all monitors, including any that are added later.
     func stop() {
         let old = state.withLock { exchange(&$0, with: State(isStopped: true)) }
         for task in old.tasks { task.cancel() }

@@ -2,11 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// The holds of this process, so that loss is told before the next grant of the same client (S9).
+/// Tracks the live holds of this process, so that a client reports the loss of a lock before it grants that lock again
+/// (S9 in `docs/Safety.md`).
 ///
-/// The notification that a node is gone and the listing that shows the next holder first travel to different tasks;
-/// without the registry the second could be handed out while the first has not yet been told. Entries leave when a hold
-/// ends.
+/// The event for a holder's deleted node and the listing that grants the next contender reach different tasks. Without
+/// the registry, the new grant could be returned while the old holder still believes that it holds.
 final class HoldRegistry: Sendable {
     private struct Place: Hashable {
         let client: ObjectIdentifier
@@ -17,7 +17,8 @@ final class HoldRegistry: Sendable {
 
     private let holds = Mutex<[Place: [Hold]]>([:])
 
-    /// Enters a hold that is about to be granted. Whatever it excludes must have gone in the store: that is told now.
+    /// Registers a hold that is about to be granted. The nodes of conflicting holds must already be gone on the
+    /// servers, so those holds are marked as lost.
     func insert(_ hold: Hold) {
         let isAlone = holds.withLock { holds in
             hold.nodes.reduce(true) { isAlone, node in
@@ -27,13 +28,13 @@ final class HoldRegistry: Sendable {
         if !isAlone { tellOvertaken(by: hold) }
     }
 
-    /// Returns whether it is the only one.
+    /// Appends `hold` and returns whether it is the only element.
     private static func append(_ hold: Hold, to holds: inout [Hold]) -> Bool {
         holds.append(hold)
         return holds.count == 1
     }
 
-    /// Tells those that this hold excludes that they are lost.
+    /// Marks as lost every other hold of the same client that conflicts with `hold`.
     func tellOvertaken(by hold: Hold) {
         let overtaken = holds.withLock { holds in
             hold.nodes.flatMap { node in
@@ -51,7 +52,6 @@ final class HoldRegistry: Sendable {
         Place(client: ObjectIdentifier(hold.client), path: NodeName(node.parent))
     }
 
-    /// Takes an ended hold out.
     func remove(_ hold: Hold) {
         holds.withLock { holds in
             for node in hold.nodes {
@@ -63,28 +63,28 @@ final class HoldRegistry: Sendable {
     }
 }
 
-/// A hold, as the body of one of its scopes sees it.
+/// One running scope of a hold, such as a call of `withLock`.
 struct HeldScope: Sendable {
-    /// The hold with which the scope began.
+    /// The hold with which the scope began. A downgrade replaces it with another.
     let first: Hold
     var hold: Hold { first.latest }
-    /// Whose turn it is among the scopes directly inside of this one.
+    /// Lets only one of the scopes that are nested directly in this one run at a time.
     let turns = NestedScopeMutex()
 }
 
-/// What the scopes around the current task hold.
+/// The holds of the scopes that enclose the current task, for reentrancy and deadlock detection.
 ///
-/// Inherited by child tasks, and by `Task { }` too; only `Task.detached` starts without.
+/// Child tasks and `Task { }` inherit the list. Only `Task.detached` starts with an empty one.
 enum TaskHolds {
     @TaskLocal static var current: [HeldScope] = []
 
-    /// The names of the nodes held, wherever they are: they bear ids, so that none of them is in another queue.
+    /// The names of all nodes that the task holds. Names contain random ids, so they are unique without their paths.
     static var names: Set<NodeName> {
         current.isEmpty
             ? [] : Set(current.lazy.map(\.hold).filter(\.isLive).flatMap(\.nodes).map { NodeName(ofNodeAt: $0.path) })
     }
 
-    /// The innermost scope around the task that holds exclusively, of this client at this path.
+    /// Returns the innermost enclosing scope in which `client` holds the lock at `path` exclusively.
     static func exclusive(under path: String, of client: ZooKeeperClient) -> HeldScope? {
         current.last { scope in
             let hold = scope.hold

@@ -1,24 +1,25 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The requests that remove the nodes of a hold.
+/// Deletes the nodes of a hold. It is safe to run again after a lost reply.
 struct HoldRemoval {
-    /// How a node is told from those of later holds.
+    /// How the removal avoids deleting the node of a later hold.
     enum Rule: Hashable, Sendable {
-        /// Its name is used only once, so the name is enough.
+        /// The node's name is never reused, so a delete by name is safe.
         case byName
-        /// Its name is shared by all holders: only while the parent has this version.
+        /// All holders use one name, as in a first-come lock, so the delete requires the parent to have this version.
         case underVersion(Int32)
     }
 
     let nodes: [HeldNode]
     let rule: Rule
-    /// The transaction that made the first node.
+    /// The hold's fencing token, which identifies the transaction that created the first node.
     let token: FencingToken
-    /// Goes in the same transaction.
+    /// The path of the lock delay's marker, if it is to be deleted together with the nodes.
     let marker: String?
 
-    /// All at once, so that nobody sees a part of them free; one by one if somebody has removed one.
+    /// Deletes all nodes atomically, so that no client sees a partial release. If one node is already missing, the
+    /// others are deleted one by one.
     ///
     /// - Returns: whether all of the hold's nodes were still there.
     func run(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
@@ -49,8 +50,8 @@ struct HoldRemoval {
                 if error.code == .noNode { return false }
                 guard error.code == .badVersion else { throw error }
             }
-            // A later holder has written to the parent, or somebody who is none. The parent first: if the node is still
-            // this hold's afterwards, the version is no later holder's.
+            // A later holder or an unrelated client has written the parent. Read the parent before the node: if the
+            // node still belongs to this hold afterwards, the version that was read cannot be a later holder's.
             guard let parent = try await client.exists(node.parent), let own = try await client.exists(node.path),
                 FencingToken(own.czxid) == token
             else { return false }

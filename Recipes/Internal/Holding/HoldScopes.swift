@@ -1,7 +1,7 @@
 import ConclaveSystem
 import Synchronization
 
-/// What the scopes of one hold share, also after its mode has changed.
+/// The state that the nested scopes of one hold share. After a downgrade it passes to the new hold.
 final class HoldScopes: Sendable {
     private struct State {
         var isEntered = false
@@ -14,12 +14,12 @@ final class HoldScopes: Sendable {
     let interruption = OneShot<Void>()
     private let state = Mutex(State())
 
-    /// Whether the hold is that of a scope, and not of a handle.
+    /// Whether the hold is used by a scope such as `withLock`, rather than only through a grant from `acquire`.
     var isEntered: Bool { state.withLock { $0.isEntered } }
 
     func enter() { state.withLock { $0.isEntered = true } }
 
-    /// Counts one more scope inside of the first; `false` if all have ended.
+    /// Counts one more nested scope. Returns `false` if all scopes have already ended.
     func join() -> Bool {
         state.withLock { state in
             guard !state.isOver else { return false }
@@ -28,7 +28,8 @@ final class HoldScopes: Sendable {
         }
     }
 
-    /// A scope has ended, or the handle has gone; returns whether it was the last.
+    /// Records that a nested scope or the owner (the outermost scope or the grant) has ended. Returns whether no user
+    /// of the hold remains.
     func isLast(ownerLeaves: Bool) -> Bool {
         state.withLock { state in
             if ownerLeaves { state.isOwnerGone = true } else { state.nested -= 1 }

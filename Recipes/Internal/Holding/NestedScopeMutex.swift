@@ -2,8 +2,8 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Lets one scope at a time run inside of another on the same reentrant lock: sibling tasks exclude each other, as if each
-/// had the lock for itself. First come, first served.
+/// A first-in, first-out mutex for the scopes that are nested in one scope of a reentrant lock. Sibling tasks share the
+/// outer hold, so without this mutex they would not exclude each other.
 final class NestedScopeMutex: Sendable {
     private struct State {
         var isTaken = false
@@ -12,9 +12,9 @@ final class NestedScopeMutex: Sendable {
 
     private let state = Mutex(State())
 
-    /// Waits for a turn.
+    /// Waits for the mutex and locks it.
     ///
-    /// - Throws: `cancelled` or `deadlineExceeded`, and then has none.
+    /// - Throws: `cancelled` or `deadlineExceeded`, in which case the caller does not own the mutex.
     func take(by deadline: Deadline, path: String) async throws(ZooKeeperError) {
         let turn = state.withLock { state -> OneShot<Void>? in
             guard exchange(&state.isTaken, with: true) else { return nil }
@@ -37,16 +37,16 @@ final class NestedScopeMutex: Sendable {
                 state.waiting.remove(at: place)
                 return true
             }
-            // Given in the last moment: the next one has it.
+            // The mutex was passed to this task just as it gave up, so pass it on to the next waiter.
             if !wasWaiting { pass() }
             throw error
         }
     }
 
-    /// Whether the turn was free; then it is taken.
+    /// Locks the mutex if it is free, and returns whether it did.
     func tryToTake() -> Bool { state.withLock { !exchange(&$0.isTaken, with: true) } }
 
-    /// Gives the turn to the next who waits.
+    /// Passes the mutex to the next waiter, or unlocks it if no task waits.
     func pass() {
         state.withLock { state -> OneShot<Void>? in
             if state.waiting.isEmpty { state.isTaken = false }

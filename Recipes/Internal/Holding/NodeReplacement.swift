@@ -32,18 +32,19 @@ extension Hold {
         return state != .none
     }
 
-    /// The hold that has taken its place in a scope, or this one.
+    /// The hold that has replaced this one through a downgrade inside a scope, or else this hold.
     var latest: Hold { replacement.successor.withLock { $0 } ?? self }
 
-    /// Waits for the end; `nil` stands for a release. A change of the mode in a scope is no end.
+    /// Waits until the hold ends, and returns the reason for a loss or `nil` for a release. After a downgrade inside a
+    /// scope it goes on waiting for the new hold.
     func waitForLoss() async throws(CancellationError) -> HoldLoss? {
         _ = try await ending.wait()
         let latest = latest
         return latest === self ? loss : try await latest.waitForLoss()
     }
 
-    /// Runs something after which another client may stand in the place of the own node; `true` if it does: then the hold
-    /// has been given up. Else, and if the body throws, the hold goes on.
+    /// Runs `body`, which offers the leader's place to a candidate and returns whether the candidate took it. If so,
+    /// the hold ends as released. If `body` returns `false` or throws, the hold continues.
     func handOver(_ body: () async throws(ZooKeeperError) -> Bool) async throws(ZooKeeperError) {
         replacement.state.store(.handOver, ordering: .releasing)
         do {
@@ -55,11 +56,11 @@ extension Hold {
         if finish(.released) { monitors.stop() }
     }
 
-    /// Puts another node in the place of the own one, in one transaction. The hold is given up, and its scopes go on under the
-    /// one that is returned.
+    /// Replaces the hold's node with `node` in one transaction. This hold ends as released, and its scopes continue
+    /// under the returned hold.
     ///
-    /// If the servers refuse, the hold goes on. If the outcome is unknown it ends, for either node may stand: for its scopes as
-    /// a loss.
+    /// If the servers reject the transaction, this hold continues. If the outcome is unknown, either node may exist, so
+    /// both are deleted and the hold ends. Running scopes see that as a loss.
     func change(to node: HeldNode, by create: WriteOperation) async throws(ZooKeeperError) -> Hold {
         if Task.isCancelled { throw ZooKeeperError(.cancelled, path: parent) }
         guard
@@ -74,7 +75,7 @@ extension Hold {
             if error.code == .holdLost { lose(.nodeRemoved) }
             guard error.isOutcomeUnknown else { throw error.code == .holdLost ? lostError() : error }
             if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { monitors.stop() }
-            // The old one first: then the transaction has been performed, or never will be.
+            // Delete the old node first. After that the transaction can no longer succeed and create the new node.
             client.cleaner.start { [path] client throws(ZooKeeperError) in
                 try await client.deleteIfPresent(path)
                 try await discard(client)
@@ -84,7 +85,7 @@ extension Hold {
         let new = Hold(
             client: client, nodes: [node], token: token, removal: .byName, recipeTrace: recipeTrace,
             scopes: scopes.isEntered ? scopes : HoldScopes())
-        // Under the lock: whoever sees this one ended finds the next.
+        // End this hold under the mutex, so that a task that sees it ended also finds its successor.
         let isReplaced = replacement.successor.withLock { successor in
             guard finish(.released) else { return false }
             if new.scopes === scopes { successor = new }
@@ -99,7 +100,7 @@ extension Hold {
         return new
     }
 
-    /// The look-out may have kept silent about a removal.
+    /// Returns to normal monitoring. The node is checked again, because a deletion during the replacement was ignored.
     private func cancelReplacement() {
         replacement.state.store(.none, ordering: .releasing)
         monitorNode(path)

@@ -1,50 +1,58 @@
-/// The contenders that one session has below one path, in their order, and what is known of the node directly before each.
+/// The contenders that one session has in one lock's queue, in order, and what is known about the predecessor of each.
+/// It lets the tasks of a session pass the lock on without a listing or a notification for each grant.
 ///
-/// With it a crowd of tasks needs neither a listing nor a notification for each grant. A contender may hold without asking the
-/// servers when all nodes before it were this session's and have been given up. Their deletes may still be on the way, but on
-/// the same connection, and so before anything that the new holder sends. All knowledge ends with the connection.
+/// **Why this is safe.** A waiter holds without asking the servers only if every earlier node that excludes it belonged
+/// to this session and has been given up.
 ///
-/// Every step takes constant time, except for a listing and for a new connection.
+/// - Every task has its own node, so order and fencing tokens are still those of the servers.
+/// - Two waiters count as adjacent only if a listing or their consecutive sequence numbers prove it.
+/// - The previous holder's delete may still be in flight. It travels on the same connection, so the servers process it
+///   before any request of the new holder. Other sessions stay blocked by the new holder's node.
+/// - That order holds only within one connection, so a reconnection discards all knowledge of predecessors.
+/// - A waiter is granted the lock only while the watch on its own node has not fired (``LocalWaiter``).
+///
+/// Every operation takes constant time, except for a listing and a new connection.
 struct LocalLine {
-    /// A contender. Numbers grow in the order in which the creates are sent, which is the order of the nodes.
+    /// Identifies a waiter. Ids increase in the order in which the creates are sent, which is the order of the nodes.
     typealias WaiterID = UInt64
 
     struct Role: Hashable {
-        /// Whether shared contenders do not exclude it.
+        /// Whether the waiter may hold together with earlier readers.
         let isShared: Bool
-        /// Whether its node is named as a shared one. That of an upgradable reader is not.
+        /// Whether the waiter's node is named as a reader's. An upgradable reader is shared, but has a writer's name.
         let hasSharedName: Bool
     }
 
-    /// What a contender does next.
+    /// What the line knows about a waiter's turn.
     enum Turn: Hashable {
-        /// Nobody is in its way, and no lock delay runs.
+        /// The waiter may hold: no contender blocks it, and no lock delay is running.
         case free
-        /// It is woken when an earlier one of this line has moved.
+        /// The waiter must sleep until an earlier waiter of this line wakes it.
         case behindLocalWaiter
-        /// This node of another session is in its way.
+        /// The waiter must watch this node, which belongs to a contender outside the line.
         case behind(ContenderName)
-        /// Only a listing tells.
+        /// The waiter must list the queue.
         case unknown
     }
 
-    /// How a contender leaves.
+    /// What is known about a waiter's node when the waiter leaves the line.
     enum Departure: Hashable {
-        /// Its delete has been sent.
+        /// The delete has been sent, but not yet answered.
         case sent
-        /// The servers have performed its delete.
+        /// The servers have confirmed the delete.
         case deleted
-        /// Its node may stay, or have been replaced.
+        /// The node may still exist, or may have been replaced.
         case unknown
     }
 
-    /// What stands directly before a contender.
+    /// What directly precedes a waiter's node in the queue on the servers. `front` means that no node does.
     private enum Link: Hashable {
         case unknown
         case front
-        /// The previous one of this line, as a listing has shown.
+        /// A listing has shown that the predecessor is the previous waiter of this line.
         case local
-        /// The same by their numbers. That holds while the previous node is known to exist: a new parent counts from zero.
+        /// The previous waiter of this line has the preceding sequence number. That proves adjacency only while its
+        /// node is known to exist, because a re-created parent starts numbering from zero again.
         case localByNumber
         case foreign(ContenderName)
     }
@@ -54,10 +62,10 @@ struct LocalLine {
         var previous: WaiterID?
         var next: WaiterID?
         var name: ContenderName?
-        /// Whether its create was answered on the present connection.
+        /// Whether the waiter's create was answered on the current connection.
         var isFresh = false
         var link = Link.unknown
-        /// Whether a listing has shown only readers before it.
+        /// Whether a listing has shown that only readers precede the waiter.
         var isBehindReaders = false
         var isGranted = false
     }
@@ -67,14 +75,14 @@ struct LocalLine {
     private var connection: UInt32 = 0
     /// The contenders that have passed the lock on before the servers answered their deletes.
     private var unansweredDeletes: Set<WaiterID> = []
-    /// One of those deletes has failed, so a released node may still stand before the contenders of this line.
+    /// Whether an unanswered delete has since failed, so that a released node may still precede this line's waiters.
     private var hasFailedDelete = false
 
     var count: Int { entries.count }
 
     // MARK: - Events
 
-    /// To be called before every other event.
+    /// Forgets all predecessors if the connection has changed. It must be called before every other event.
     mutating func connected(by number: UInt32) {
         guard number != connection else { return }
         (connection, unansweredDeletes, hasFailedDelete) = (number, [], false)
@@ -91,9 +99,9 @@ struct LocalLine {
         last = id
     }
 
-    /// Its node has been made.
+    /// Records the name of a waiter's newly created node.
     ///
-    /// - Parameter number: the connection as it was before the request.
+    /// - Parameter number: the number of the connection before the create was sent.
     mutating func named(_ id: WaiterID, _ name: ContenderName, on number: UInt32) {
         entries[id]?.name = name
         entries[id]?.isFresh = number == connection
@@ -109,11 +117,11 @@ struct LocalLine {
         entries[id]?.link = .localByNumber
     }
 
-    /// A listing tells all contenders of the line who is before them.
+    /// Updates the predecessors of all waiters from one listing.
     ///
     /// - Parameters:
-    ///   - sorted: the children that end in a number.
-    ///   - areAll: whether there are no others, such as the marker of a lost hold.
+    ///   - sorted: the children that end in a sequence number, in ascending order.
+    ///   - areAll: whether the parent has no other children, such as the marker of a lost hold.
     mutating func listed(_ sorted: [ContenderName], areAll: Bool, on number: UInt32) {
         guard number == connection else { return }
         let readers = areAll ? sorted.prefix(while: \.isShared).count : -1
@@ -124,7 +132,7 @@ struct LocalLine {
             while place >= 0, name < sorted[place] { place -= 1 }
             guard place >= 0, sorted[place] == name else { continue }
             if place <= readers { entries[id]?.isBehindReaders = true }
-            // The listing may be older than what is known.
+            // Keep a link that is already proven, because the listing may be older than that proof.
             guard entry.link != .front, entry.link != .local else { continue }
             if place == 0 {
                 if areAll { entries[id]?.link = .front }
@@ -137,8 +145,11 @@ struct LocalLine {
         }
     }
 
-    /// - Parameter number: the connection on which it has learned that nobody is before it; `nil` for a reader behind readers.
-    /// - Returns: who is to be woken.
+    /// Records that a waiter has been granted the lock.
+    ///
+    /// - Parameter number: the connection on which the waiter learned that no node precedes it, or `nil` for a reader
+    ///   behind other readers.
+    /// - Returns: the next waiter, if it is a reader that should be woken to share the lock.
     mutating func granted(_ id: WaiterID, asFirstOn number: UInt32?) -> WaiterID? {
         entries[id]?.isGranted = true
         if number == connection { entries[id]?.link = .front }
@@ -146,10 +157,10 @@ struct LocalLine {
         return entries[next]?.role.isShared == true ? next : nil
     }
 
-    /// After ``Departure/sent``, a second call reports the outcome of the delete.
+    /// Removes a waiter from the line. After ``Departure/sent``, a second call reports the outcome of the delete.
     ///
-    /// - Parameter isWatched: whether its node has a watch that has seen nothing.
-    /// - Returns: who is to be woken.
+    /// - Parameter isWatched: whether the waiter's node has a watch that has not fired.
+    /// - Returns: the next waiter, which the caller must wake.
     mutating func left(_ id: WaiterID, _ how: Departure, isWatched: Bool) -> WaiterID? {
         guard let entry = entries.removeValue(forKey: id) else {
             if unansweredDeletes.remove(id) != nil, how != .deleted { hasFailedDelete = true }
@@ -173,7 +184,9 @@ struct LocalLine {
 
     // MARK: - Questions
 
-    /// - Parameter isWatched: whether the node of a contender has a watch that has seen nothing.
+    /// Returns whether a waiter may hold, or what it must wait for.
+    ///
+    /// - Parameter isWatched: returns whether a waiter's node has a watch that has not fired.
     func turn(of id: WaiterID, isWatched: (WaiterID) -> Bool) -> Turn {
         guard let entry = entries[id] else { return .unknown }
         if entry.link == .front || entry.role.isShared && entry.isBehindReaders { return .free }
@@ -187,9 +200,10 @@ struct LocalLine {
         return .behind(other)
     }
 
-    /// Whether a contender is the first, and the next node may be another session's: then only the servers can tell that one.
+    /// Whether a holder should write a receipt on release: it is first in the queue, and its successor may be outside
+    /// this line, where only the servers can notify it.
     ///
-    /// A receipt asserts that no earlier node exists. A server may throttle a delete and still perform the next request,
+    /// A receipt asserts that no earlier node exists. A server may throttle a delete and still run the next request,
     /// so no receipt is given until every earlier delete has succeeded.
     func owesReceipt(_ id: WaiterID) -> Bool {
         guard unansweredDeletes.isEmpty, !hasFailedDelete else { return false }

@@ -2,9 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// One contender's part in the ``LocalLine`` of its session and path. It leaves the line at the latest when it is dropped.
+/// One contender's thread-safe handle to the ``LocalLine`` of its session and lock. The contender leaves the line when
+/// the handle is deallocated, if it has not left earlier.
 final class LocalWaiter: Sendable {
-    /// A line with what its contenders wait by. It lasts while somebody has it.
+    /// A ``LocalLine`` behind a mutex, with each waiter's wake-up callback and watch. It lives while a contender uses
+    /// it.
     final class SharedLine: Sendable {
         fileprivate struct State {
             var line = LocalLine()
@@ -12,7 +14,7 @@ final class LocalWaiter: Sendable {
             var lastID: LocalLine.WaiterID = 0
         }
 
-        /// The benches of one session.
+        /// The lines of one session, by the path of the lock.
         private final class Table: SessionLocal {
             struct Entry { weak var shared: SharedLine? }
             let byPath = Mutex<[NodeName: Entry]>([:])
@@ -35,7 +37,8 @@ final class LocalWaiter: Sendable {
         private init(_ table: Table, _ path: NodeName) { (self.table, self.path) = (table, path) }
 
         deinit {
-            // Another one may have taken its place, and is let go outside of the lock.
+            // A new line may already be registered for this path. The reference to it is dropped outside the mutex,
+            // because its `deinit` takes the same mutex.
             _ = table.byPath.withLock { byPath in
                 let present = byPath[path]?.shared
                 if present == nil { byPath[path] = nil }
@@ -43,7 +46,7 @@ final class LocalWaiter: Sendable {
             }
         }
 
-        /// How many contenders there are.
+        /// The number of waiters in the line, including holders.
         var count: Int { state.withLock { $0.line.count } }
     }
 
@@ -61,11 +64,11 @@ final class LocalWaiter: Sendable {
     /// The number of the connection on which this waiter last checked its place, by a listing or in the line.
     private let checkedOn = Atomic<UInt32>(0)
 
-    /// Takes the last id.
+    /// Joins the end of the line.
     ///
     /// - Parameters:
-    ///   - wake: is called when its ``turn`` may have changed.
-    ///   - submit: gives the create to the client, so that seats and nodes are in one order.
+    ///   - wake: is called when this waiter's turn may have come.
+    ///   - submit: queues the create request. It runs under the line's mutex, so waiters and nodes have the same order.
     init(
         on shared: SharedLine, of client: ZooKeeperClient, as role: LocalLine.Role,
         wake: @escaping @Sendable () -> Void,
@@ -107,16 +110,16 @@ final class LocalWaiter: Sendable {
         }
     }
 
-    /// See ``LocalLine/owesReceipt(_:)``.
+    /// Whether the release should write a receipt; see ``LocalLine/owesReceipt(_:)``.
     var owesReceipt: Bool { change { line, _ in line.owesReceipt(id) } }
 
     func named(_ name: ContenderName, on connection: UInt32) {
         change { line, _ in line.named(id, name, on: connection) }
     }
 
-    /// Keeps the watch on the own node.
+    /// Stores the watch on this waiter's node, which tells the line whether the node still exists.
     func watched(by watch: Watch) {
-        // The one before is dropped outside of the lock.
+        // Return the previous watch, so that it is deallocated outside the mutex.
         _ = change { _, waiters in
             defer { waiters[id]?.watch = watch }
             return waiters[id]?.watch
@@ -125,7 +128,7 @@ final class LocalWaiter: Sendable {
 
     func listed(_ names: [String], areAll: Bool, on connection: UInt32) {
         checkedOn.store(connection, ordering: .relaxed)
-        // Who is alone learns all that from its own look at the names.
+        // A waiter that is alone in the line evaluates the listing itself, so skip the sort.
         guard shared.count > 1 else { return }
         let sorted = names.compactMap(ContenderName.init).sorted()
         change { line, _ in line.listed(sorted, areAll: areAll && sorted.count == names.count, on: connection) }
@@ -136,7 +139,8 @@ final class LocalWaiter: Sendable {
         change { line, waiters in line.granted(id, asFirstOn: connection).flatMap { waiters[$0] } }?.wake()
     }
 
-    /// Only the first call counts, except that `.sent` is followed by the outcome of the delete.
+    /// Leaves the line and wakes the next waiter. Later calls are ignored, except that `.sent` is followed by one call
+    /// with the outcome of the delete.
     func leave(_ how: LocalLine.Departure) {
         guard !hasLeft.logicalOr(how != .sent, ordering: .relaxed).oldValue else { return }
         let waiters = change { line, waiters in

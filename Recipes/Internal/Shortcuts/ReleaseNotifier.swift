@@ -1,39 +1,33 @@
 import ConclaveClient
 import ConclaveCore
 
-/// How a contender that was first leaves its queue, so that the next one needs no listing.
+/// Deletes a holder's node, and tells the next contender that it is now first, so that it needs no listing.
 ///
-/// That a node has gone does not make the next one first: its owner may have given up in the middle of the queue, have put
-/// another node in its place, or have died and left a lock delay. So an owner that was first says so:
-///
-/// - to a contender of its own session, in their ``LocalLine``;
-/// - to any other with a *receipt*: a node that the transaction of the release creates and deletes. No listing ever shows it, and
-///   only the watch of the next contender sees it.
-///
-/// Whoever gets neither lists, as behind the nodes of other libraries.
+/// A successor in the same session is told through the ``LocalLine``, and any other through a receipt (``Receipts``). A
+/// successor that gets neither sees an ordinary deletion and lists the queue.
 struct ReleaseNotifier: Sendable {
-    /// The own node.
+    /// The path of the holder's node.
     let path: String
     let acl: [ACL]
     let waiter: LocalWaiter?
-    /// Whether nobody is before it, and its token is below those of all behind it.
+    /// Whether no node precedes the holder's, and the holder's fencing token is lower than those of all waiters.
     let isFirst: Bool
-    /// Whether it has seen other contenders.
+    /// Whether the holder saw other contenders while it acquired the lock.
     let isContended: Bool
 
-    /// What goes in front of the delete, if a receipt is worth its two operations.
+    /// Returns the operations of a receipt, or none if the holder is not first or no waiter is likely to need one.
     ///
-    /// - Parameter isLate: whether others have had time to come unseen.
+    /// - Parameter isLate: whether the hold has lasted long enough for unseen contenders to have joined the queue.
     func receipt(isLate: Bool) -> [WriteOperation] {
         guard isContended || isLate, waiter?.owesReceipt ?? isFirst else { return [] }
         return Receipts.operations(for: path, acl: acl)
     }
 
-    /// Sends the delete. The caller tells the waiter what comes of it.
+    /// Sends the delete. The caller must report its outcome to ``waiter``.
     ///
     /// - Parameters:
-    ///   - marker: goes in the same transaction.
-    ///   - isQuiet: whether the next one of this session may begin before the servers have performed it.
+    ///   - marker: the path of the lock delay's marker, which is deleted in the same transaction.
+    ///   - isQuiet: whether the next waiter of this session may hold before the servers have confirmed the delete.
     func send(
         marker: String?, isLate: Bool, isQuiet: Bool, with client: ZooKeeperClient
     ) async -> Pending<[OperationResult]> {
@@ -43,7 +37,7 @@ struct ReleaseNotifier: Sendable {
         let answer = operations.count == 1 ? pipeline.delete(path) : pipeline.transaction(operations)
         let isPassedOn = waiter != nil && isContended && receipt.isEmpty && isQuiet
         await pipeline.sendRegardless(isPassedOn ? .soon : .now)
-        // The servers may refuse a receipt, and with it the delete.
+        // The servers may reject a receipt, and the delete with it, so the next local waiter must not rely on it.
         if !receipt.isEmpty || answer.hasFailed {
             waiter?.leave(.unknown)
         } else if isQuiet {

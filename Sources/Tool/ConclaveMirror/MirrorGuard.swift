@@ -1,26 +1,28 @@
 import ConclaveCore
 
-/// Why a mirror does not go on without an operator.
+/// An error that stops a mirror until an operator intervenes.
 package struct MirrorRefusal: Error, CustomStringConvertible {
     package let description: String
 
     init(_ description: String) { self.description = description }
 }
 
-/// Tells changes of the source from slips of an operator, which must not empty a copy.
+/// Distinguishes real changes at the source from an operator's mistakes, such as a wrong address or wrong credentials,
+/// which must not empty the copy.
 struct MirrorGuard {
     private let into: String
-    /// The roots that the copy's status may name, as they were seen in one session at the source.
+    /// The lists of roots that are valid in the copy's status, and the source session in which they were verified.
     private var seen: (session: SessionID, roots: [[MirrorStatus.Root]])?
 
     init(into: String) { self.into = into }
 
-    /// Notes that a status was accepted in a session, and which roots the next one will name.
+    /// Remembers the roots of the accepted status and of the next status, as verified in this source session.
     mutating func note(_ roots: [[MirrorStatus.Root]], in session: SessionID) { seen = (session, roots) }
 
-    /// Whether a copy may follow a source.
+    /// Throws unless the roots in the copy's status match the roots at the source.
     ///
-    /// A root may go and come if the source is known to be the same: the session has lasted, or another root is still the same node.
+    /// A root may be deleted or re-created only if the source is known to be the same ensemble: either the session is
+    /// unchanged, or another root still has the same creation time.
     func checkRoots(
         of status: MirrorStatus, against roots: [MirrorStatus.Root], in session: SessionID, adopts: Bool
     ) throws(MirrorRefusal) {
@@ -41,7 +43,7 @@ struct MirrorGuard {
         }
     }
 
-    /// - Parameter lost: nodes of the copy that the mirror may not read now, with other credentials than before.
+    /// Throws if the copy would lose nodes. `lost` holds the copied nodes that the new credentials cannot read.
     func checkNothingIsLost(_ lost: [NodePath]) throws(MirrorRefusal) {
         guard let text = Self.text(lost) else { return }
         throw MirrorRefusal(
@@ -53,7 +55,7 @@ struct MirrorGuard {
         MirrorRefusal("\(into) mirrors something else: \(reason); --adopt replaces the copy")
     }
 
-    /// The first path, and how many follow; `nil` if there is none.
+    /// Formats paths for a message, as the first path and the number of others. Returns `nil` for an empty list.
     static func text(_ paths: [NodePath]) -> String? {
         paths.min().map { $0.text.visible() + (paths.count > 1 ? " and \((paths.count - 1).grouped) more" : "") }
     }

@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// What a mirror knows of the source: the nodes that the copy should have. Every node's parent is among them.
+/// The mirror's in-memory image of the source: the nodes that the copy should have. It includes every node's parent.
 struct MirrorPicture {
-    /// What reading a node has shown.
+    /// The result of reading one node at the source.
     enum Reading: Sendable {
         case absent
         case leftOut(reason: String)
-        /// Left out because the source does not let the mirror read it.
+        /// The node is skipped, because its ACL does not let the mirror read it.
         case denied
-        /// - Parameter children: `nil` if they were not asked for.
+        /// The node was read. `children` is `nil` if its children were not listed.
         case node(MirroredNode, children: [String]?)
 
         /// Why the node is left out, if it is.
@@ -23,11 +23,11 @@ struct MirrorPicture {
 
     private(set) var nodes: [NodePath: MirroredNode] = [:]
     private(set) var leftOut: Set<NodePath> = []
-    /// Those of ``leftOut`` that the mirror may not read.
+    /// The subset of ``leftOut`` that the mirror has no permission to read.
     private(set) var denied: Set<NodePath> = []
-    /// Where the copy may differ.
+    /// The paths at which the copy may differ from the source.
     var changed: Set<NodePath> = []
-    /// About what the nodes take in memory, here and in the picture of the copy.
+    /// An estimate of the memory that the nodes use, in this image and in the image of the copy together.
     private(set) var bytes = 0
     private var children: [NodePath: Set<NodePath>] = [:]
 
@@ -41,8 +41,10 @@ struct MirrorPicture {
         512 + 2 * path.utf8.count + (node.map(MirrorPlan.bytes) ?? 0)
     }
 
-    /// Takes a reading. One whose parent is not known is dropped: a parent that appears is read with its children.
-    /// - Returns: the children that have to be read.
+    /// Applies the result of a read. A node whose parent is unknown is ignored, because it will be read again when the
+    /// parent appears.
+    ///
+    /// - Returns: the children that must be read next.
     mutating func take(_ reading: Reading, at path: NodePath) -> Set<NodePath> {
         if let parent = path.parent, nodes[parent] == nil { return [] }
         var next: Set<NodePath> = []

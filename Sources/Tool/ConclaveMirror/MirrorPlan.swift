@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 
-/// A node as a copy has it, or should.
+/// The actual or the desired contents of one node in the copy.
 package struct MirroredNode: Sendable {
     package var data: [UInt8]?
-    /// Who may read it, besides the mirror; `nil` if its list is not one that the mirror makes.
+    /// The identities that may read the node besides the mirror, or `nil` if the mirror did not write the node's ACL.
     package var readers: Set<Identity>?
-    /// The source's last change of it.
+    /// The zxid of the node's last change at the source.
     package var changed: Zxid
-    /// When the source created it; milliseconds since 1970.
+    /// When the node was created at the source, in milliseconds since 1970.
     var created: Int64 = 0
 
     package init(data: [UInt8]?, readers: Set<Identity>?, changed: Zxid = .zero) {
@@ -18,19 +18,20 @@ package struct MirroredNode: Sendable {
     }
 }
 
-/// Who may use a copy: nobody gets a permission that the source does not give, except the mirror itself.
+/// Derives the ACLs of the copy. No identity except the mirror's gets a permission that it lacks at the source.
 package struct MirrorAccess: Sendable {
-    /// Whether the target knows who the mirror is. If not, everybody may do what the mirror may.
+    /// Whether the mirror authenticates to the target. If it does not, the copy has to be open to all clients.
     let hasIdentity: Bool
 
     package init(hasIdentity: Bool) { self.hasIdentity = hasIdentity }
 
-    /// The readers of the copy of a node; `nil` if it must not be copied.
+    /// Returns who may read the copy of a node that has `acl` at the source, or `nil` if the node must not be copied.
     package func readers(of acl: [ACL]) -> Set<Identity>? {
         guard hasIdentity else { return acl.grantedToEverybody.isSuperset(of: .all) ? [.anyone] : nil }
         return Set(
             acl.filter { $0.permissions.contains(.read) }.map(\.identity).filter {
-                // An address means another machine at another site. A digest is masked for who may not administer the node.
+                // Drop IP entries, because an address means a different machine at another site. Also drop digests that
+                // the server has masked as `:x`, which it does for clients without the admin permission.
                 ["world", "sasl", "x509"].contains($0.scheme) || $0.scheme == "digest" && !$0.id.hasSuffix(":x")
             })
     }
@@ -40,36 +41,38 @@ package struct MirrorAccess: Sendable {
         return .creatorOnly + readers.sorted { ($0.scheme, $0.id) < ($1.scheme, $1.id) }.map { ACL(.read, for: $0) }
     }
 
-    /// The reverse of ``acl(for:)``.
-    /// - Parameter own: the list that the target makes when there are no readers.
+    /// Recovers the readers from an ACL that ``acl(for:)`` produced. Returns `nil` for any other ACL.
+    ///
+    /// - Parameter own: the ACL entries that the target stores for the mirror itself.
     func readers(inCopy acl: [ACL], own: [ACL]) -> Set<Identity>? {
         guard Set(acl.filter { $0.permissions != .read }) == Set(own) else { return nil }
         return hasIdentity ? Set(acl.filter { $0.permissions == .read }.map(\.identity)) : [.anyone]
     }
 }
 
-/// The writes that bring a copy up to date, in their order.
+/// The ordered writes that bring a copy up to date.
 ///
-/// Readers are removed first and added last, so nobody sees data that was not meant for them. Nodes are written in the order of
-/// their last changes, parents first. Deletions follow, so that what points to a node changes before the node goes.
+/// Read permissions are revoked first and granted last, so no client sees data that was not meant for it. Nodes are
+/// written in the order of their last changes, parents first. Deletions come after the writes, so that a reference to a
+/// node is updated before that node disappears.
 package struct MirrorPlan {
     package private(set) var narrowing: [(path: String, acl: [ACL])] = []
-    /// Each is one transaction.
+    /// The creates, writes and deletes. Each batch is sent as one transaction.
     package private(set) var batches: [[WriteOperation]] = []
     package private(set) var widening: [(path: String, acl: [ACL])] = []
     private var lastBatchBytes = 0
 
     package static let batchOperations = 1_000
     package static let batchBytes = 512 << 10
-    /// Room for the headers of an operation and the mirror's own identity.
+    /// The bytes reserved in each operation for its headers and the mirror's own ACL entry.
     private static let operationBytes = 256
 
-    /// Whether readers see all of it at once, with the status.
+    /// Whether all changes fit into one transaction together with the status, so that readers see them atomically.
     package var isOneStep: Bool { batches.count <= 1 && lastBatchBytes <= Self.batchBytes }
 
     /// - Parameters:
-    ///   - paths: where source and copy may differ, as the source names them.
-    ///   - base: the copy of the source's root.
+    ///   - paths: the source paths at which the source and the copy may differ.
+    ///   - base: the path in the target that corresponds to the source's root.
     package init(
         _ paths: Set<NodePath>, wanted: [NodePath: MirroredNode], copy: [NodePath: MirroredNode], base: String,
         access: MirrorAccess
@@ -89,7 +92,7 @@ package struct MirrorPlan {
 
     static func place(_ path: NodePath, below base: String) -> String { path == .root ? base : base + path.text }
 
-    /// About what a node takes in a request.
+    /// Estimates the size in bytes of a node's data and ACL in a request.
     static func bytes(of node: MirroredNode) -> Int {
         (node.readers ?? []).reduce(node.data?.count ?? 0) { $0 + 24 + $1.id.utf8.count }
     }

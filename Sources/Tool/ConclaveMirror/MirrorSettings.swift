@@ -1,17 +1,17 @@
 import ConclaveCore
 
-/// What is mirrored, and within which limits.
+/// The subtrees that a mirror copies, their destination, and the mirror's limits.
 package struct MirrorSettings: Sendable {
     let into: String
-    /// Sorted; none lies below another.
+    /// The roots of the mirrored subtrees, sorted. No root lies below another.
     let roots: [NodePath]
     let access: MirrorAccess
     package var limitBytes = Limits.mirroredBytes.value
-    /// How often both sides are read wholly: no watch tells of permissions, or of strangers who write the copy.
+    /// How often both sides are read in full. No watch reports changed ACLs, or writes to the copy by other clients.
     package var compareEvery = Duration.seconds(60)
-    /// Whether a copy of other subtrees, or of another ensemble, may be replaced.
+    /// Whether the mirror may overwrite an existing copy of other subtrees or of another ensemble.
     package var adopts = false
-    /// Of the credentials for the source.
+    /// A short hash of the credentials for the source, with which the mirror detects that they have changed.
     package var fingerprint: [UInt8] = []
 
     package static let nodeBytes = Limits.mirroredNode.value

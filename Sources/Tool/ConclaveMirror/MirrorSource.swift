@@ -1,19 +1,20 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Reads subtrees over one connection. Watches name what has changed; a new connection needs a new source.
+/// Reads the source's subtrees, and tracks their changes with persistent watches. Events can be missed during a
+/// reconnection, so each new connection needs a new instance.
 struct MirrorSource {
-    /// As they were last read.
+    /// The roots of the subtrees with their creation times, as of the last read.
     private(set) var roots: [MirrorStatus.Root]
     let session: SessionID
     private let client: ZooKeeperClient
     private let settings: MirrorSettings
     private let connection: UInt32
     private let watches: [PersistentWatch]
-    /// Changed, and not read since.
+    /// The paths that have changed since they were last read.
     private var stale: Set<NodePath> = []
 
-    /// So often a round reads again what has changed while it was reading.
+    /// The maximum number of passes in which a round re-reads nodes that changed while it was reading.
     private static let passes = 8
 
     init(_ client: ZooKeeperClient, _ settings: MirrorSettings) async throws {
@@ -27,10 +28,10 @@ struct MirrorSource {
         (self.roots, self.watches, session) = (roots, watches, client.sessionID)
     }
 
-    /// Brings the picture up to date.
+    /// Brings `picture`, the in-memory image of the source, up to date.
     ///
-    /// A server sends the event of a change before any answer that shows it. So if no event is unread after the last answer, the
-    /// picture is the source's state at that moment.
+    /// A server sends the event for a change before any reply that reflects the change. So if no event is pending after
+    /// the last reply, the image is exactly the source's state at that moment.
     mutating func refresh(
         _ picture: inout MirrorPicture, wholly: Bool, warn: (String) -> Void
     ) async throws -> (through: Zxid, isExact: Bool) {
@@ -68,7 +69,7 @@ struct MirrorSource {
                     try await Self.read(path, known: known, isDeep: isDeep, client, settings)
                 }
                 for (path, reading) in zip(group, readings) {
-                    // Wrong credentials must not empty the copy.
+                    // An unreadable root stops the mirror, because wrong credentials must not empty the copy.
                     if settings.roots.contains(path), let reason = reading.obstacle {
                         throw MirrorRefusal("\(path) cannot be mirrored: \(reason)")
                     }
@@ -97,11 +98,12 @@ struct MirrorSource {
                 node.created = stat.ctime
                 if known?.changed != stat.mzxid {
                     let found = try await client.data(at: path.text)
-                    // The data must be that which the list protects.
+                    // Retry if the node was re-created or its ACL changed between the reads, so that data and ACL
+                    // match.
                     guard found.stat.czxid == stat.czxid, found.stat.aversion == stat.aversion else { continue }
                     (node.data, node.changed) = (found.data, found.stat.mzxid)
                 }
-                // Two sites that mirror each other would copy for ever.
+                // Skip other mirrors, because two sites that mirror each other would otherwise copy forever.
                 guard MirrorStatus(node.data ?? []) == nil else { return .leftOut(reason: "it is a mirror itself") }
                 guard MirrorPlan.bytes(of: node) + path.utf8.count <= MirrorSettings.nodeBytes else {
                     return .leftOut(reason: "it has more than \(MirrorSettings.nodeBytes.grouped) bytes")
@@ -120,10 +122,10 @@ struct MirrorSource {
 }
 
 extension Array where Element: Sendable {
-    /// As many nodes at a time as a mirror asks for without waiting.
+    /// The elements in chunks of 128, which is how many nodes a mirror reads concurrently.
     var groups: [[Element]] { stride(from: 0, to: count, by: 128).map { Array(self[$0...].prefix(128)) } }
 
-    /// `map` with a task for each element.
+    /// Maps the elements concurrently, with one task for each, and keeps their order.
     func atOnce<R: Sendable>(_ work: @escaping @Sendable (Element) async throws -> R) async throws -> [R] {
         try await withThrowingTaskGroup(of: (Int, R).self) { group in
             for (index, element) in enumerated() { group.addTask { (index, try await work(element)) } }

@@ -2,21 +2,22 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// A copy, as the one session that may write it knows it. After an error it has to be opened again.
+/// Writes the copy in the target ensemble, and keeps an image of it in memory. Only the active mirror has an instance,
+/// and it must open a new one after any error.
 ///
 /// ```
 /// INTO               ``MirrorStatus``
-/// INTO/writer        ephemeral: the mirror on duty
-/// INTO/copy          stands for the source's root
-/// INTO/fingerprint   of the credentials for the source; only if the mirror has an identity, and only for it
+/// INTO/writer        ephemeral; owned by the active mirror
+/// INTO/copy          corresponds to the source's root
+/// INTO/fingerprint   a hash of the source credentials; private to the mirror, and only if it authenticates
 /// ```
 ///
-/// Every transaction names the version of `INTO`, and whoever takes over raises it before it reads the copy. So nothing that an
-/// earlier mirror or an earlier connection has sent can arrive unseen.
+/// Every transaction checks the version of `INTO`, and a mirror that takes over increments that version before it reads
+/// the copy. This fences off late transactions from an earlier mirror or an earlier connection.
 package struct MirrorTarget {
     private(set) var status: MirrorStatus
     private(set) var nodes: [NodePath: MirroredNode] = [:]
-    /// Of the credentials with which the copy was read; `nil` if they are not known.
+    /// The hash of the source credentials with which the copy was made, or `nil` if it is unknown.
     private(set) var fingerprint: [UInt8]?
     /// Whether the node of the fingerprint exists, and whether it has the mirror's present access list.
     private var fingerprintNode = (exists: false, isOwn: false)
@@ -30,7 +31,7 @@ package struct MirrorTarget {
     /// The children of a mirror's node that the mirror writes and deletes.
     package static let ownNames = ["copy", "writer", "fingerprint"]
 
-    /// Refuses a place that another mirror would delete.
+    /// Throws if `path` lies inside the nodes of another mirror, which would delete it.
     package static func checkIsOutsideOtherMirrors(_ path: NodePath, _ client: ZooKeeperClient) async throws {
         for step in sequence(first: path, next: \.parent) {
             guard let parent = step.parent, ownNames.contains(where: { parent.appending($0.utf8) == step }) else {
@@ -39,7 +40,7 @@ package struct MirrorTarget {
             do throws(ZooKeeperError) {
                 if MirrorStatus(try await client.data(at: parent.text).bytes) == nil { continue }
             } catch {
-                // Everybody may read a mirror's node.
+                // A mirror's top node is readable by all clients, so a missing or unreadable node is not one.
                 if error.code == .noNode || error.code == .noAuth { continue }
                 throw error
             }
@@ -47,8 +48,9 @@ package struct MirrorTarget {
         }
     }
 
-    /// Makes the mirror's node if there is none, and takes the duty.
-    /// - Returns: `nil` while another mirror has it.
+    /// Creates the mirror's top node if it is missing, becomes the active mirror, and reads the copy.
+    ///
+    /// - Returns: `nil` while another mirror is active.
     static func open(
         _ client: ZooKeeperClient, _ settings: MirrorSettings, roots: [MirrorStatus.Root],
         accept: (MirrorStatus) throws -> Void
@@ -116,7 +118,7 @@ package struct MirrorTarget {
                     return (MirroredNode(data: node.data, readers: readers), names)
                 }
                 for (path, (node, names)) in zip(group, found) {
-                    // No mirror copies a status, so this one is at work here.
+                    // Mirrors never copy a status node, so this status belongs to another mirror that writes here.
                     if !settings.adopts, MirrorStatus(node.data ?? []) != nil {
                         throw MirrorRefusal(
                             "\(MirrorPlan.place(path, below: base)) is another mirror inside this copy; move it, "
@@ -126,15 +128,16 @@ package struct MirrorTarget {
                     next += names.map { path.appending($0.utf8) }
                     bytes += MirrorPicture.cost(of: node, at: path)
                 }
-                // An interrupted round leaves the new nodes beside the old ones.
+                // Allow twice the limit, because an interrupted round leaves the new nodes beside the old ones.
                 try settings.check(bytes: bytes / 2, of: "the copy")
             }
             level = next
         }
     }
 
-    /// Makes the copy equal to a picture, and says so in the status.
-    /// - Parameter isDue: whether to write the status also if no node changes.
+    /// Updates the copy to match `picture`, the image of the source, and publishes the status `new`.
+    ///
+    /// - Parameter isDue: whether to write the status even if no node has changed.
     mutating func write(_ picture: MirrorPicture, _ new: MirrorStatus, isDue: Bool) async throws {
         let plan = MirrorPlan(picture.changed, wanted: picture.nodes, copy: nodes, base: base, access: settings.access)
         try await noteFingerprint()

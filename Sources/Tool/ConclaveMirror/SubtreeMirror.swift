@@ -1,16 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Keeps subtrees of one ensemble as a copy in another, round by round.
+/// Replicates subtrees of one ensemble to another. Each round reads the source's changes and writes them to the copy.
 package struct SubtreeMirror {
     package enum Side: Sendable { case source, target }
 
-    /// A request has failed, and with it the round.
+    /// The error of a round that was interrupted by a failed request to the source or the target.
     package struct Interruption: Error {
         package let side: Side
         package let cause: ZooKeeperError
 
-        /// Whether another round may succeed: a link has broken, events have piled up, or somebody else has written the copy.
+        /// Whether a retry may succeed, as after a lost connection, an overflow of events or another client's write to
+        /// the copy.
         package var isTransient: Bool {
             cause.code.isOutage || [.throttled, .badVersion, .nodeExists, .noNode, .notEmpty].contains(cause.code)
         }
@@ -21,18 +22,18 @@ package struct SubtreeMirror {
     private let to: any SessionSource
     private var settings: MirrorSettings
     private let warn: @Sendable (String) -> Void
-    /// Outlives connections, so data that has not changed crosses the link once.
+    /// The image of the source. It is kept across reconnections, so unchanged data is not transferred again.
     private var picture: MirrorPicture
     private var safety: MirrorGuard
     private var source: MirrorSource?
     private var target: MirrorTarget?
-    /// `nil` if the next round has to read everything.
+    /// When both sides are next compared in full, or `nil` if the next round must do so.
     private var nextComparison: Instant?
     private var nextStatus = Instant.start
 
     /// How often the status is written while nothing changes.
     private static let heartbeat = Duration.seconds(1)
-    /// Between two rounds on duty, and after any other round.
+    /// The pause after a successful round. After a failed round, or while standing by, `backoff` applies instead.
     private static let pause = Duration.milliseconds(100)
     private static let backoff = Duration.milliseconds(500)
 
@@ -48,7 +49,7 @@ package struct SubtreeMirror {
 
     /// Runs rounds until the task is cancelled, or one fails for a reason that is not transient.
     ///
-    /// - Parameter report: gets the outcome of each ``round()`` after which it goes on.
+    /// - Parameter report: receives the outcome of each ``round()``, except for an error that ends the mirror.
     package mutating func follow(_ report: (Result<MirrorStatus?, Interruption>) -> Void) async throws {
         while true {
             try Task.checkCancellation()
@@ -65,7 +66,7 @@ package struct SubtreeMirror {
 
     /// Copies every change that the source had committed when it was called.
     ///
-    /// - Returns: what readers are told; `nil` while another mirror is on duty.
+    /// - Returns: the published status, or `nil` while another mirror is active.
     /// - Throws: ``Interruption`` or ``MirrorRefusal``.
     package mutating func round() async throws -> MirrorStatus? {
         var written: [NodePath: MirroredNode]?
@@ -74,7 +75,7 @@ package struct SubtreeMirror {
         }
         var side = Side.source
         do {
-            // Each is put back only after it has worked.
+            // The source and the target are taken out of `self` and put back only on success, so an error reopens them.
             var source: MirrorSource
             if let known = self.source.take() {
                 source = known
@@ -132,7 +133,7 @@ package struct SubtreeMirror {
         try safety.checkRoots(of: status, against: source.roots, in: source.session, adopts: settings.adopts)
     }
 
-    /// Refuses or announces what the copy is about to lose, other than nodes that the source has deleted below the roots.
+    /// Throws or warns if the copy is about to lose nodes because they are now skipped or because a root was deleted.
     private func review(_ status: MirrorStatus, _ roots: [MirrorStatus.Root]) throws(MirrorRefusal) {
         guard let target else { return }
         let lost = picture.changed.filter { picture.leftOut.contains($0) && target.nodes[$0] != nil }

@@ -7,7 +7,7 @@ import ConclaveSession
 import ConclaveSystem
 import Synchronization
 
-/// `conclave mirror`
+/// Implements `conclave mirror`, which replicates subtrees of another ensemble or shows how far behind a copy is.
 package enum MirrorTool: ToolCommand {
     static let from = OptionSpecification("--from", value: "HOSTS", help: "servers of the source")
     static let once = OptionSpecification("--once", help: "bring the copy up to date and end")
@@ -25,7 +25,7 @@ package enum MirrorTool: ToolCommand {
     static let maximumLag = OptionSpecification(
         "--max-lag", value: "TIME", help: "with --status: fail if it is further behind")
 
-    /// The source has credentials of its own: those for the target are never sent there.
+    /// The `--from-…` options for the source's credentials. The target's credentials are never sent to the source.
     private static let sourceOptions = [
         ConnectionOptions.auth, ConnectionOptions.tlsAuthorities, ConnectionOptions.tlsCertificate,
         ConnectionOptions.tlsKey,
@@ -77,7 +77,7 @@ package enum MirrorTool: ToolCommand {
         if let size = try arguments.integer(maximumSize, in: 1...1_000_000) { settings.limitBytes = size << 20 }
         if let time = try arguments.duration(compareEvery) { settings.compareEvery = time }
         let reading = try optionsOfSource(arguments, context)
-        // The client tells what is wrong with a certificate that cannot be read.
+        // An unreadable certificate is ignored here, because the client reports that error itself.
         let certificate = reading.tls?.certificateFile.flatMap { try? PrivateFile.read($0, limitBytes: 1 << 20) }
         settings.fingerprint = fingerprint(reading.credentials, certificate: certificate ?? [], into: into)
         try await checkAboveChroot(of: servers, into, options)
@@ -101,14 +101,15 @@ package enum MirrorTool: ToolCommand {
         return ExitCode.success
     }
 
-    /// Three bytes that tell one set of credentials from another, and are too few to tell a password from others that fit.
+    /// Returns a three-byte hash of the credentials: enough to notice a change, but too short to identify a password.
     private static func fingerprint(_ credentials: [Credential], certificate: [UInt8], into: String) -> [UInt8] {
         let parts = credentials.map { SHA2.hash256(Array("\($0.scheme):".utf8) + $0.secret) }
         let sorted = parts.sorted { $0.lexicographicallyPrecedes($1) }.flatMap { $0 }
         return Array(SHA2.hash256(Array(into.utf8) + sorted + certificate).prefix(3))
     }
 
-    /// A chroot hides the mirror in whose copy it may lie.
+    /// Throws if the target's chroot lies inside another mirror. The check connects without the chroot, which would
+    /// hide that mirror's top node.
     private static func checkAboveChroot(of servers: String, _ into: String, _ options: ZooKeeperClient.Options)
         async throws
     {
@@ -138,7 +139,7 @@ package enum MirrorTool: ToolCommand {
     }
 
     private static func follow(_ mirror: inout SubtreeMirror, _ voice: Voice) async throws {
-        // Apart from the rounds, which are paused while a link is down.
+        // Report from a separate task, because the rounds block while a connection is down.
         let reporting = Task {
             while true {
                 try await Task.sleep(for: reportEvery)
@@ -203,7 +204,7 @@ package enum MirrorTool: ToolCommand {
         let status = Mutex<MirrorStatus?>(nil)
         private let console: Console
         private let isQuiet: Bool
-        /// Whether it goes on when nobody gets its lines.
+        /// Whether the mirror runs as a service, which continues even if its output can no longer be written.
         private let serves: Bool
 
         init(_ console: Console, isQuiet: Bool, serves: Bool) {

@@ -15,14 +15,14 @@ extension LeadershipTerm {
     /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
     func offer(to path: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
         guard let first = CandidateNode(at: path) else { return false }
-        let (hold, acl, date) = (hold, acl, NodePath.text(of: HandOver.recordName, below: hold.parent))
+        let (hold, acl, record) = (hold, acl, NodePath.text(of: HandOver.recordName, below: hold.parent))
         return try await Attempt.run(hold.client, at: hold.parent) { attempt throws(ZooKeeperError) in
             let client = hold.client
             var candidate = first
             var offer = self.offerPath(to: candidate)
             do throws(ZooKeeperError) {
                 do throws(ZooKeeperError) {
-                    try await client.create(date, [], mode: .persistent, acl: acl)
+                    try await client.create(record, [], mode: .persistent, acl: acl)
                 } catch let error where error.code == .nodeExists {
                     // The record of an earlier hand-over can be reused, because each takeover writes it again.
                 }

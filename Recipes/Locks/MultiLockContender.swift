@@ -8,7 +8,7 @@ import ConclaveCore
 /// until it is first in every queue.
 final class MultiLockContender {
     /// Which nodes the attempt has on the servers.
-    private enum Standing {
+    private enum Phase {
         case nothing
         /// The transaction has been sent without a reply so far. Any nodes that it created have the attempt's id.
         case unknown
@@ -21,7 +21,7 @@ final class MultiLockContender {
     private let identity: [UInt8]
     private let report: PositionReport?
     private var id: AttemptID
-    private var standing = Standing.nothing
+    private var phase = Phase.nothing
     /// For each lock, the children that only look like contenders.
     private var foreignNodes: [ForeignNodes]
     private var rounds = 0
@@ -45,15 +45,15 @@ final class MultiLockContender {
     func run() async throws(ZooKeeperError) -> (nodes: [HeldNode], czxid: Zxid)? {
         do throws(ZooKeeperError) {
             // A non-blocking attempt reads first, so that it writes nothing while a lock is taken.
-            if attempt.isTry, isTaken(try await look()) { return nil }
+            if attempt.isTry, isTaken(try await list()) { return nil }
             while true {
                 do throws(ZooKeeperError) {
-                    switch standing {
+                    switch phase {
                     case .nothing: try await queue()
-                    case .unknown: try find(in: try await look())
+                    case .unknown: try find(in: try await list())
                     case .queued(let own):
                         // Evaluate the listings immediately, so that a waiter does not keep long lists in memory.
-                        switch judge(own, try await look(with: own)) {
+                        switch evaluate(own, try await list(with: own)) {
                         case .first(let czxid, let orphans, let mixed):
                             for path in mixed { try await FirstComeLock.refuseHolder(at: path, with: client) }
                             guard try await attempt.isWindowOpen() else { continue }
@@ -62,7 +62,7 @@ final class MultiLockContender {
                             case .busy:
                                 try await leave(own)
                                 return nil
-                            case .lost: try beginAnew()
+                            case .lost: try restart()
                             }
                         case .behind where attempt.isTry, .behindOwnHold where attempt.isTry:
                             try await leave(own)
@@ -72,7 +72,7 @@ final class MultiLockContender {
                         case .behindOwnHold(let path):
                             try await leave(own)
                             throw ZooKeeperError(.selfDeadlock, path: path)
-                        case .gone: try beginAnew()
+                        case .gone: try restart()
                         }
                     }
                 } catch {
@@ -98,24 +98,24 @@ final class MultiLockContender {
 
     // MARK: - Listing
 
-    private struct Look {
+    private struct Listings {
         /// For each lock, the children's names without those that only look like contenders.
-        var queues: [[String]]
+        var names: [[String]]
         /// The `Stat` of the attempt's node in the first queue.
         var first: Stat?
     }
 
-    private func look(with own: [ContenderName]? = nil) async throws(ZooKeeperError) -> Look {
+    private func list(with own: [ContenderName]? = nil) async throws(ZooKeeperError) -> Listings {
         var reads: [ReadOperation] = members.map { .children($0.path) }
         if let own { reads.append(.data(node(own[0], 0))) }
         let readings = try await client.read(reads)
-        var look = Look(queues: try readings.prefix(members.count).map(Self.names))
-        if own != nil, case .data(let node)? = readings.last { look.first = node.stat }
+        var queues = Listings(names: try readings.prefix(members.count).map(Self.names))
+        if own != nil, case .data(let node)? = readings.last { queues.first = node.stat }
         for place in members.indices { foreignNodes[place].relisted() }
         while true {
             var suspects: [(place: Int, name: String)] = []
             for place in members.indices {
-                suspects += foreignNodes[place].suspects(among: look.queues[place], before: own?[place])
+                suspects += foreignNodes[place].suspects(among: queues.names[place], before: own?[place])
                     .map { (place, $0) }
             }
             if suspects.isEmpty { break }
@@ -126,8 +126,8 @@ final class MultiLockContender {
                 foreignNodes[suspect.place].learn([suspect.name], [answer])
             }
         }
-        for place in members.indices { look.queues[place] = foreignNodes[place].without(look.queues[place]) }
-        return look
+        for place in members.indices { queues.names[place] = foreignNodes[place].without(queues.names[place]) }
+        return queues
     }
 
     private static func names(_ reading: ReadResult) throws(ZooKeeperError) -> [String] {
@@ -139,14 +139,14 @@ final class MultiLockContender {
         }
     }
 
-    private func isTaken(_ look: Look) -> Bool {
-        zip(members, look.queues).contains { member, names in
+    private func isTaken(_ queues: Listings) -> Bool {
+        zip(members, queues.names).contains { member, names in
             names.contains { ContenderName($0).map { !(member.kind.isShared && $0.isShared) } ?? false }
         }
     }
 
     /// The attempt's place according to one listing of all queues.
-    private enum Judgement {
+    private enum Place {
         /// The attempt is first in every queue. The values are its token, the lock delays of lost holds, and the paths
         /// at which a first-come lock may be held.
         case first(Zxid, [LockDelay.Orphan], mixed: [String])
@@ -157,16 +157,16 @@ final class MultiLockContender {
         case gone
     }
 
-    private func judge(_ own: [ContenderName], _ look: Look) -> Judgement {
+    private func evaluate(_ own: [ContenderName], _ queues: Listings) -> Place {
         // One transaction created all the nodes, so it is enough to check the owner of the first.
-        guard let first = look.first, first.ephemeralOwner == client.sessionID else { return .gone }
-        tellPosition(own, look)
+        guard let first = queues.first, first.ephemeralOwner == client.sessionID else { return .gone }
+        reportPosition(own, queues)
         let ownHolds = TaskHolds.names
-        var predecessor: Judgement?
+        var predecessor: Place?
         for (place, member) in members.enumerated() {
             guard
                 let queue = QueuePlace(
-                    of: own[place], isShared: member.kind.isShared, among: look.queues[place], ownHolds: ownHolds)
+                    of: own[place], isShared: member.kind.isShared, among: queues.names[place], ownHolds: ownHolds)
             else { return .gone }
             guard let nearest = queue.predecessor else { continue }
             if queue.isBehindOwnHold { return .behindOwnHold(member.path) }
@@ -175,8 +175,8 @@ final class MultiLockContender {
         if let predecessor { return predecessor }
         return .first(
             first.czxid,
-            zip(members, look.queues).flatMap { LockDelay.orphans(among: $0.1, below: $0.0.path) },
-            mixed: zip(members, look.queues).filter { $0.1.contains(FirstComeLock.nodeName) }.map(\.0.path))
+            zip(members, queues.names).flatMap { LockDelay.orphans(among: $0.1, below: $0.0.path) },
+            mixed: zip(members, queues.names).filter { $0.1.contains(FirstComeLock.nodeName) }.map(\.0.path))
     }
 
     private func pass(
@@ -189,7 +189,7 @@ final class MultiLockContender {
     // MARK: - Queueing
 
     private func queue() async throws(ZooKeeperError) {
-        standing = .unknown
+        phase = .unknown
         let results: [OperationResult]
         do throws(ZooKeeperError) {
             results = try await client.transaction(
@@ -199,7 +199,7 @@ final class MultiLockContender {
                         mode: .ephemeralSequential, acl: attempt.acl)
                 })
         } catch {
-            if !error.isOutcomeUnknown { standing = .nothing }
+            if !error.isOutcomeUnknown { phase = .nothing }
             guard error.code == .noNode else { throw error }
             try countRound()
             for member in members { try await attempt.makeParents(member.path) }
@@ -214,20 +214,20 @@ final class MultiLockContender {
             throw ZooKeeperError(
                 .sequenceExhausted, path: member.path, message: "the sequence numbers of the queue are used up")
         }
-        standing = .queued(own)
+        phase = .queued(own)
     }
 
     /// Looks for the attempt's id in the listings, to learn whether a transaction whose reply was lost has succeeded.
-    private func find(in look: Look) throws(ZooKeeperError) {
+    private func find(in queues: Listings) throws(ZooKeeperError) {
         let mark = id.text
-        let own = look.queues.compactMap { names in names.first { $0.contains(mark) }.flatMap(ContenderName.init) }
+        let own = queues.names.compactMap { names in names.first { $0.contains(mark) }.flatMap(ContenderName.init) }
         if own.isEmpty {
-            standing = .nothing
+            phase = .nothing
         } else if own.count == members.count {
-            standing = .queued(own)
+            phase = .queued(own)
         } else {
             // The transaction creates all nodes or none, so another client has deleted some of them.
-            try beginAnew()
+            try restart()
         }
     }
 
@@ -237,14 +237,14 @@ final class MultiLockContender {
         guard try await attempt.watchExists(node(predecessor, place)) != nil,
             try await attempt.watchExists(node(own[place], place)) != nil
         else { return }
-        while try await attempt.wait(upTo: report?.interval) == nil { tellPosition(own, try await look(with: own)) }
+        while try await attempt.wait(upTo: report?.interval) == nil { reportPosition(own, try await list(with: own)) }
     }
 
     /// Reports to the caller the position in the queue that has the most contenders ahead.
-    private func tellPosition(_ own: [ContenderName], _ look: Look) {
+    private func reportPosition(_ own: [ContenderName], _ queues: Listings) {
         guard let report else { return }
         let positions = members.indices.compactMap { place -> QueuePosition? in
-            let names = look.queues[place]
+            let names = queues.names[place]
             return QueuePlace(of: own[place], isShared: members[place].kind.isShared, among: names)
                 .map { QueuePosition(ahead: $0.ahead, total: names.count { ContenderName($0) != nil }) }
         }
@@ -254,9 +254,9 @@ final class MultiLockContender {
     // MARK: - Leaving
 
     /// Deletes the remaining nodes after another client has deleted some, and prepares to queue again under a new id.
-    private func beginAnew() throws(ZooKeeperError) {
+    private func restart() throws(ZooKeeperError) {
         withdraw()
-        (standing, id) = (.nothing, id.next)
+        (phase, id) = (.nothing, id.next)
         try countRound()
     }
 
@@ -276,12 +276,12 @@ final class MultiLockContender {
             // Another client has deleted one of the nodes, so delete the others one by one.
             withdraw()
         }
-        standing = .nothing
+        phase = .nothing
     }
 
     /// Deletes in the background all nodes that the attempt has created or may have created.
     private func withdraw() {
-        switch standing {
+        switch phase {
         case .nothing: break
         case .queued(let own): for (place, name) in own.enumerated() { attempt.remove(node(name, place)) }
         case .unknown:

@@ -20,7 +20,7 @@ final class SemaphoreContender {
     }
 
     /// Which nodes the attempt has on the servers.
-    private enum Standing {
+    private enum Phase {
         case nothing
         /// A write has been sent without a reply so far. Any nodes that it created have the attempt's id.
         case unknown
@@ -36,14 +36,14 @@ final class SemaphoreContender {
     private let permits: Int
     private let report: PositionReport?
     private var id: AttemptID
-    private var standing = Standing.nothing
+    private var phase = Phase.nothing
     private var rounds = 0
     private let watcher: PredecessorWatcher
     private var leaseParents: ParentGuess
     /// Whether the servers have rejected a receipt for the next waiter, so that later transactions omit it.
-    private var hasBeenRefused = false
+    private var isReceiptRefused = false
     /// The pending reads of the leases and the limit, if they were sent together with the first listing of the queue.
-    private var asked: SemaphoreState.Questions?
+    private var pending: SemaphoreState.PendingReads?
 
     /// - Parameter permits: how many leases to acquire, all or none.
     init(_ attempt: Attempt, _ plan: SemaphorePlan, permits: Int, report: PositionReport?) {
@@ -64,10 +64,10 @@ final class SemaphoreContender {
     func run() async throws(ZooKeeperError) -> Leases? {
         do throws(ZooKeeperError) {
             // A non-blocking attempt reads first, so that it writes nothing while the semaphore is busy.
-            if attempt.isTry, try await !look().isFree(for: permits) { return nil }
+            if attempt.isTry, try await !readState().isFree(for: permits) { return nil }
             while true {
                 do throws(ZooKeeperError) {
-                    switch standing {
+                    switch phase {
                     case .nothing: try await queue()
                     case .unknown: if let leases = try await find(), try await attempt.isWindowOpen() { return leases }
                     case .queued(let own), .first(let own): if let leases = try await advance(own) { return leases }
@@ -88,19 +88,19 @@ final class SemaphoreContender {
     /// Reads the semaphore's state once, and then takes the leases, waits or gives up. Returns any leases that it got.
     private func advance(_ own: ContenderName) async throws(ZooKeeperError) -> Leases? {
         // Evaluate the listings immediately, so that a waiter does not keep long lists in memory.
-        switch try await look(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
+        switch try await readState(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
         case .free(let limitVersion):
             guard try await attempt.isWindowOpen(), let leases = try await take(own, limitVersion) else { return nil }
             return try await attempt.isWindowOpen() ? leases : nil
         case .behind where attempt.isTry, .full where attempt.isTry, .blocked where attempt.isTry: try await leave(own)
         case .behind(let other): try await wait(own, behind: other)
         case .full:
-            if report == nil { standing = .first(own) }
+            if report == nil { phase = .first(own) }
             try await waitForLeases(own)
         case .blocked:
             try await leave(own)
             throw ZooKeeperError(.selfDeadlock, path: plan.path)
-        case .gone: try beginAnew()
+        case .gone: try restart()
         }
         return nil
     }
@@ -110,19 +110,19 @@ final class SemaphoreContender {
     /// Reads the queue, the leases and the limit, and creates the limit's node if it is missing.
     ///
     /// - Parameter first: the attempt's node if it is known to be first, in which case the queue is not listed.
-    private func look(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphoreState {
+    private func readState(first: ContenderName? = nil) async throws(ZooKeeperError) -> SemaphoreState {
         while true {
             var pipeline = Pipeline(client)
-            let questions: SemaphoreState.Questions
-            if let asked = asked.take(), watcher.hasPendingListing {
-                questions = asked
+            let reads: SemaphoreState.PendingReads
+            if let pending = pending.take(), watcher.hasPendingListing {
+                reads = pending
             } else {
                 if first == nil, !watcher.hasPendingListing { watcher.requestListing(in: &pipeline) }
-                questions = SemaphoreState.Questions(plan, in: &pipeline)
+                reads = SemaphoreState.PendingReads(plan, in: &pipeline)
                 await pipeline.send()
             }
             let queue = if let first { [first.text] } else { try await queueNames() }
-            if let picture = try await questions.picture(with: queue) { return picture }
+            if let state = try await reads.state(with: queue) { return state }
             try await makeLimit()
         }
     }
@@ -136,10 +136,10 @@ final class SemaphoreContender {
     }
 
     /// Reads the semaphore's state, and reports the position of `own` to the caller.
-    private func look(from own: ContenderName) async throws(ZooKeeperError) -> SemaphoreState {
-        let picture = if case .first = standing { try await look(first: own) } else { try await look() }
-        if let report, let position = picture.position(of: own, wanting: permits) { report.tell(position) }
-        return picture
+    private func readState(from own: ContenderName) async throws(ZooKeeperError) -> SemaphoreState {
+        let state = if case .first = phase { try await readState(first: own) } else { try await readState() }
+        if let report, let position = state.position(of: own, wanting: permits) { report.tell(position) }
+        return state
     }
 
     private func makeLimit() async throws(ZooKeeperError) {
@@ -163,33 +163,33 @@ final class SemaphoreContender {
     // MARK: - Queueing and taking
 
     private func queue() async throws(ZooKeeperError) {
-        standing = .unknown
+        phase = .unknown
         let made: CreatedNode
         do throws(ZooKeeperError) {
             made = try await watcher.create(plan.queueNode(of: id), plan.identity) {
-                asked = SemaphoreState.Questions(plan, in: &$0)
+                pending = SemaphoreState.PendingReads(plan, in: &$0)
             }
         } catch {
-            if !error.isOutcomeUnknown { standing = .nothing }
+            if !error.isOutcomeUnknown { phase = .nothing }
             throw error
         }
         // Discard reads that have no matching listing. The count of leases is valid only if it is read after the queue.
-        if !watcher.hasPendingListing { asked = nil }
+        if !watcher.hasPendingListing { pending = nil }
         guard let name = ContenderName(NodeName(ofNodeAt: made.path).text) else {
             throw ZooKeeperError(.protocolViolation, path: made.path)
         }
         try accept(name, made.stat)
-        if case .queued = standing, !watcher.hasPendingListing { try await wait(name, behind: nil) }
+        if case .queued = phase, !watcher.hasPendingListing { try await wait(name, behind: nil) }
     }
 
     /// Adopts a queue node if this session owns it. Otherwise the attempt starts again under a new id.
     private func accept(_ name: ContenderName, _ stat: Stat?) throws(ZooKeeperError) {
-        guard stat?.ephemeralOwner == client.sessionID else { return try beginAnew() }
+        guard stat?.ephemeralOwner == client.sessionID else { return try restart() }
         guard name.isInRange else {
             throw ZooKeeperError(
                 .sequenceExhausted, path: plan.locks, message: "the sequence numbers of the queue are used up")
         }
-        standing = .queued(name)
+        phase = .queued(name)
     }
 
     /// Deletes the queue node and creates the leases in one transaction, provided that the limit has not changed.
@@ -198,7 +198,7 @@ final class SemaphoreContender {
     private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
         let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
         let notifier = watcher.shortcuts?.granted(node(own), isFirst: true)
-        let receipt = hasBeenRefused ? [] : notifier?.receipt(isLate: false) ?? []
+        let receipt = isReceiptRefused ? [] : notifier?.receipt(isLate: false) ?? []
         var operations = receipt + [.delete(node(own))]
         operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
         // This write returns the first lease's `Stat`, which a create inside a transaction does not.
@@ -206,7 +206,7 @@ final class SemaphoreContender {
         if let limitVersion, case .shared(let path, _) = plan.limit {
             operations.append(.check(path, version: limitVersion))
         }
-        standing = .unknown
+        phase = .unknown
         do throws(ZooKeeperError) {
             var pipeline = Pipeline(client)
             // Servers remove the parent of the leases when it is empty.
@@ -220,12 +220,12 @@ final class SemaphoreContender {
             }
         } catch {
             if error.isOutcomeUnknown { throw error }
-            standing = .queued(own)
+            phase = .queued(own)
             switch error.code {
             case .badVersion: break
             case .noNode where error.path == node(own) || error.path == receipt.first?.path: break
             case .noNode: try await leaseParents.missed(attempt)
-            case _ where error.path == receipt.first?.path && !receipt.isEmpty: hasBeenRefused = true
+            case _ where error.path == receipt.first?.path && !receipt.isEmpty: isReceiptRefused = true
             default: throw error
             }
             return nil
@@ -235,7 +235,7 @@ final class SemaphoreContender {
 
     /// Looks for nodes with the attempt's id after a lost reply. Returns the leases if they were created.
     private func find() async throws(ZooKeeperError) -> Leases? {
-        let (leases, queued) = try await look().nodes(of: id)
+        let (leases, queued) = try await readState().nodes(of: id)
         if let lease = leases.first {
             let paths = plan.leaseNodes(permits, of: id, number: lease.sequence)
             if leases.count == permits, let stat = try await client.exists(paths[0]),
@@ -245,12 +245,12 @@ final class SemaphoreContender {
             }
             // The transaction creates all leases or none, so another client has deleted some of them.
             withdraw()
-            try beginAnew()
+            try restart()
         } else if let own = queued.min() {
             for twin in queued where twin != own { attempt.remove(node(twin)) }
             try accept(own, try await client.exists(node(own)))
         } else {
-            standing = .nothing
+            phase = .nothing
         }
         return nil
     }
@@ -260,8 +260,8 @@ final class SemaphoreContender {
     /// Waits for an event on the predecessor or on the attempt's own node.
     private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
         // The periodic read only refreshes the reported position, so a failure is ignored.
-        let isFirst = try await watcher.wait(own, behind: other) { _ = try? await look(from: own) }
-        if isFirst { standing = .first(own) }
+        let isFirst = try await watcher.wait(own, behind: other) { _ = try? await readState(from: own) }
+        if isFirst { phase = .first(own) }
     }
 
     /// Waits until leases are given back or the limit is raised.
@@ -285,15 +285,15 @@ final class SemaphoreContender {
 
     /// Watches the attempt's own node as well, and waits until any of the attempt's watches fires.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
-        guard try await watcher.watchOwnNode(node(own)) else { return standing = .queued(own) }
-        while try await attempt.wait(upTo: report?.interval) == nil { _ = try await look(from: own) }
+        guard try await watcher.watchOwnNode(node(own)) else { return phase = .queued(own) }
+        while try await attempt.wait(upTo: report?.interval) == nil { _ = try await readState(from: own) }
     }
 
     // MARK: - Leaving
 
     /// Prepares to queue again under a new id, after another client has deleted the attempt's node.
-    private func beginAnew() throws(ZooKeeperError) {
-        (standing, id) = (.nothing, id.next)
+    private func restart() throws(ZooKeeperError) {
+        (phase, id) = (.nothing, id.next)
         try countRound(plan.locks)
     }
 
@@ -306,12 +306,12 @@ final class SemaphoreContender {
 
     private func leave(_ own: ContenderName) async throws(ZooKeeperError) {
         try await client.deleteIfPresent(node(own))
-        standing = .left
+        phase = .left
     }
 
     /// Deletes in the background all nodes that the attempt has created or may have created.
     private func withdraw() {
-        switch standing {
+        switch phase {
         case .nothing, .left: break
         case .queued(let own), .first(let own): watcher.abandon(node(own))
         case .unknown:

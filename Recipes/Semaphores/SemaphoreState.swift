@@ -17,7 +17,7 @@ struct SemaphoreState {
     }
 
     /// The pending reads of the leases, and of the limit if it is stored in a node.
-    struct Questions {
+    struct PendingReads {
         private let plan: SemaphorePlan
         private let leases: Pending<Children>
         private var limit: Pending<NodeData>?
@@ -29,7 +29,7 @@ struct SemaphoreState {
         }
 
         /// Waits for the replies and combines them with the queue. Returns `nil` if the limit's node has no value yet.
-        func picture(with queue: [String]) async throws(ZooKeeperError) -> SemaphoreState? {
+        func state(with queue: [String]) async throws(ZooKeeperError) -> SemaphoreState? {
             // Servers remove the parents of the queue and of the leases when they are empty.
             try SemaphoreState(
                 queue: queue, leases: try await leases.valueIfPresent()?.names ?? [],

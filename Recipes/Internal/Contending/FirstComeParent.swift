@@ -5,7 +5,7 @@ import ConclaveCore
 /// parent must not store another recipe's value.
 struct FirstComeParent {
     /// The state of the parent when this session last saw it.
-    struct Sight: Sendable {
+    struct CachedState: Sendable {
         /// A data version at which the parent held only the lock's data. A claim at this version overwrites no user's
         /// value.
         var version: Int32
@@ -20,11 +20,11 @@ struct FirstComeParent {
 
     private var client: ZooKeeperClient { attempt.client }
     private var path: String { attempt.path }
-    private var sights: KnownNodes.Table<Sight> { client.locals[KnownNodes.self].firstCome }
+    private var cache: KnownNodes.Table<CachedState> { client.locals[KnownNodes.self].firstCome }
 
     /// Returns the parent's version for the next claim, from the cache or else by reading or creating the parent.
     func version() async throws(ZooKeeperError) -> Int32 {
-        if let sight = sights[path] { return sight.version }
+        if let cached = cache[path] { return cached.version }
         return try await read()
     }
 
@@ -45,7 +45,7 @@ struct FirstComeParent {
                 } else {
                     stat = try await lasting.create(Self.firstData)
                 }
-                sights[path] = Sight(version: stat.version, otherChanges: sights[path]?.otherChanges ?? 0)
+                cache[path] = CachedState(version: stat.version, otherChanges: cache[path]?.otherChanges ?? 0)
                 return stat.version
             } catch let error where error.code == .nodeExists || error.code == .noNode {
                 // Another client created the parent first, or the servers deleted it as an empty container. Try again.
@@ -71,7 +71,7 @@ struct FirstComeParent {
         // Each claim writes the parent once and creates one child, and all earlier lock nodes have been deleted. So
         // claims account for `2 * version - 1` changes of the children.
         var changes = stat.cversion &- (2 &* stat.version &- 1)
-        if changes != sights[path]?.otherChanges ?? 0 {
+        if changes != cache[path]?.otherChanges ?? 0 {
             let names = try await client.children(of: path).names
             if names.contains(where: { ForeignNodes.hasStandardName($0) && ContenderName($0) != nil }) {
                 throw FirstComeLock.mixedOrders(at: path)
@@ -82,6 +82,6 @@ struct FirstComeParent {
                 changes &+= 1
             }
         }
-        sights[path] = Sight(version: stat.version, otherChanges: changes)
+        cache[path] = CachedState(version: stat.version, otherChanges: changes)
     }
 }

@@ -11,7 +11,7 @@ package struct ForeignNodes: Hashable, Sendable {
     /// The children that are not ephemeral, and therefore not contenders.
     package private(set) var known: Set<NodeName> = []
     /// The children with unusual names that count as contenders.
-    private var believed: Set<NodeName> = []
+    private var contenders: Set<NodeName> = []
     /// The children that were gone when they were read. This is valid for one listing only, because an empty container
     /// is deleted and then created again by its next user.
     private var missed: Set<NodeName> = []
@@ -24,7 +24,7 @@ package struct ForeignNodes: Hashable, Sendable {
             guard !Self.hasStandardName(text), let name = ContenderName(text), own.map({ name < $0 }) ?? true else {
                 return false
             }
-            return !known.contains(text) && !believed.contains(text) && !missed.contains(text)
+            return !known.contains(text) && !contenders.contains(text) && !missed.contains(text)
         }
     }
 
@@ -34,7 +34,7 @@ package struct ForeignNodes: Hashable, Sendable {
             switch reading {
             case .data(let node) where !node.stat.isOfSession: known.insert(NodeName(name))
             case .failed(let error) where error.code == .noNode: missed.insert(NodeName(name))
-            default: believed.insert(NodeName(name))
+            default: contenders.insert(NodeName(name))
             }
         }
     }

@@ -43,9 +43,9 @@ struct ArmedWatches: Sendable {
     }
 
     /// A callback that ends a wait although no watch has fired.
-    var bell: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.bellNumber)) } }
+    var bell: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.wakeNumber)) } }
 
-    private static var bellNumber: UInt64 { 0 }
+    private static var wakeNumber: UInt64 { 0 }
 
     /// Removes and returns a watch, so that the caller can wait for it elsewhere.
     mutating func take(_ path: String, _ kind: Kind) -> Watch? {
@@ -62,14 +62,14 @@ struct ArmedWatches: Sendable {
 
     /// Waits until a watch fires or `limit` passes. The watch that fired is removed.
     ///
-    /// - Returns: the watch's path, `rung` if ``bell`` was called, or `nil` on a timeout.
+    /// - Returns: the watch's path, `wakePath` if ``bell`` was called, or `nil` on a timeout.
     mutating func wait(
-        upTo limit: Duration?, on runtime: any ClientRuntime, whenRung rung: String
+        upTo limit: Duration?, on runtime: any ClientRuntime, whenWoken wakePath: String
     ) async throws(ZooKeeperError) -> String? {
         let deadline = limit.map { runtime.now.advanced(by: $0) }
         while true {
             guard let (place, number) = try await inbox.next(by: deadline, on: runtime) else { return nil }
-            if number == Self.bellNumber { return rung }
+            if number == Self.wakeNumber { return wakePath }
             // A different number means that the watch in this slot was replaced, so the event is stale.
             guard entries[place]?.number == number, let entry = take(at: place) else { continue }
             _ = try await entry.watch.fired()

@@ -219,7 +219,7 @@ final class Attempt {
         var armed = watches ?? ArmedWatches()
         watches = nil
         defer { watches = armed }
-        return try await armed.wait(upTo: limit, on: client.runtime, whenRung: path)
+        return try await armed.wait(upTo: limit, on: client.runtime, whenWoken: path)
     }
 
     /// Removes and returns the attempt's `exists` watch on `path`, if it has one.

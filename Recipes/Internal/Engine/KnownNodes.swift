@@ -42,5 +42,5 @@ final class KnownNodes: SessionLocal {
     let parents = Table<Instant>()
     /// The range of revisions in each configuration's history after this session's last publication.
     let histories = Table<ClosedRange<Int32>>()
-    let firstCome = Table<FirstComeParent.Sight>()
+    let firstCome = Table<FirstComeParent.CachedState>()
 }

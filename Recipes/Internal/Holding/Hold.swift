@@ -101,7 +101,7 @@ package final class Hold: Sendable {
     /// Turns a shared hold into an exclusive one. The caller has checked that no earlier reader remains.
     func becomeExclusive() {
         isUpgraded.store(true, ordering: .releasing)
-        HoldRegistry.shared.tellOvertaken(by: self)
+        HoldRegistry.shared.loseConflicting(with: self)
     }
 
     /// Whether the hold has not ended and the hold window is open, so that no other client can hold the lock now.
@@ -286,7 +286,7 @@ package final class Hold: Sendable {
         // delete. Otherwise the old holder's write could pass its check after the next hold has begun.
         return await notifier.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,
-            isQuiet: dependents.load(ordering: .sequentiallyConsistent) == 0, with: client)
+            mayPassEarly: dependents.load(ordering: .sequentiallyConsistent) == 0, with: client)
     }
 
     /// Deletes the hold's nodes and its marker. The background task calls this again after each lost connection.

@@ -25,7 +25,7 @@ final class HoldRegistry: Sendable {
                 Self.append(hold, to: &holds[place(of: node, hold), default: []]) && isAlone
             }
         }
-        if !isAlone { tellOvertaken(by: hold) }
+        if !isAlone { loseConflicting(with: hold) }
     }
 
     /// Appends `hold` and returns whether it is the only element.
@@ -35,7 +35,7 @@ final class HoldRegistry: Sendable {
     }
 
     /// Marks as lost every other hold of the same client that conflicts with `hold`.
-    func tellOvertaken(by hold: Hold) {
+    func loseConflicting(with hold: Hold) {
         let overtaken = holds.withLock { holds in
             hold.nodes.flatMap { node in
                 holds[place(of: node, hold), default: []].filter { old in

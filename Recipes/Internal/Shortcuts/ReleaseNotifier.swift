@@ -27,20 +27,20 @@ struct ReleaseNotifier: Sendable {
     ///
     /// - Parameters:
     ///   - marker: the path of the lock delay's marker, which is deleted in the same transaction.
-    ///   - isQuiet: whether the next waiter of this session may hold before the servers have confirmed the delete.
+    ///   - mayPassEarly: whether the next waiter of this session may hold before the servers have confirmed the delete.
     func send(
-        marker: String?, isLate: Bool, isQuiet: Bool, with client: ZooKeeperClient
+        marker: String?, isLate: Bool, mayPassEarly: Bool, with client: ZooKeeperClient
     ) async -> Pending<[OperationResult]> {
         let receipt = receipt(isLate: isLate)
         let operations = receipt + [.delete(path)] + (marker.map { [.delete($0)] } ?? [])
         var pipeline = Pipeline(client)
         let answer = operations.count == 1 ? pipeline.delete(path) : pipeline.transaction(operations)
-        let isPassedOn = waiter != nil && isContended && receipt.isEmpty && isQuiet
+        let isPassedOn = waiter != nil && isContended && receipt.isEmpty && mayPassEarly
         await pipeline.sendRegardless(isPassedOn ? .soon : .now)
         // The servers may reject a receipt, and the delete with it, so the next local waiter must not rely on it.
         if !receipt.isEmpty || answer.hasFailed {
             waiter?.leave(.unknown)
-        } else if isQuiet {
+        } else if mayPassEarly {
             waiter?.leave(.sent)
         }
         return answer

@@ -28,12 +28,12 @@ struct MirrorSource {
         (self.roots, self.watches, session) = (roots, watches, client.sessionID)
     }
 
-    /// Brings `picture`, the in-memory image of the source, up to date.
+    /// Brings `image`, the in-memory image of the source, up to date.
     ///
     /// A server sends the event for a change before any reply that reflects the change. So if no event is pending after
     /// the last reply, the image is exactly the source's state at that moment.
     mutating func refresh(
-        _ picture: inout MirrorPicture, wholly: Bool, warn: (String) -> Void
+        _ image: inout SourceImage, wholly: Bool, warn: (String) -> Void
     ) async throws -> (through: Zxid, isExact: Bool) {
         try await client.sync()
         let through = client.lastZxidSeen
@@ -42,11 +42,11 @@ struct MirrorSource {
             let isDeep = wholly && pass == 0
             let paths = isDeep ? settings.roots : stale.sorted()
             stale = []
-            try await read(paths, isDeep: isDeep, into: &picture, warn)
+            try await read(paths, isDeep: isDeep, into: &image, warn)
             try takeEvents()
             if stale.isEmpty { break }
         }
-        roots = settings.roots.map { .init($0, created: picture.nodes[$0]?.created) }
+        roots = settings.roots.map { .init($0, created: image.nodes[$0]?.created) }
         return (through, stale.isEmpty)
     }
 
@@ -57,28 +57,28 @@ struct MirrorSource {
         }
     }
 
-    private func read(_ paths: [NodePath], isDeep: Bool, into picture: inout MirrorPicture, _ warn: (String) -> Void)
+    private func read(_ paths: [NodePath], isDeep: Bool, into image: inout SourceImage, _ warn: (String) -> Void)
         async throws
     {
         var level = paths
         while !level.isEmpty {
             var next: [NodePath] = []
             for group in level.filter({ $0 != "/zookeeper" || client.chroot != "/" }).groups {
-                let readings = try await group.map { ($0, picture.nodes[$0]) }.atOnce {
+                let readings = try await group.map { ($0, image.nodes[$0]) }.concurrentMap {
                     [client, settings] path, known in
                     try await Self.read(path, known: known, isDeep: isDeep, client, settings)
                 }
                 for (path, reading) in zip(group, readings) {
                     // An unreadable root stops the mirror, because wrong credentials must not empty the copy.
-                    if settings.roots.contains(path), let reason = reading.obstacle {
+                    if settings.roots.contains(path), let reason = reading.skipReason {
                         throw MirrorRefusal("\(path) cannot be mirrored: \(reason)")
                     }
-                    let wasLeftOut = picture.leftOut.contains(path)
-                    next += picture.take(reading, at: path).sorted()
-                    if let reason = reading.obstacle, !wasLeftOut, picture.leftOut.contains(path) {
+                    let wasLeftOut = image.leftOut.contains(path)
+                    next += image.take(reading, at: path).sorted()
+                    if let reason = reading.skipReason, !wasLeftOut, image.leftOut.contains(path) {
                         warn("\(path) is left out: \(reason)")
                     }
-                    try settings.check(bytes: picture.bytes, of: "the source")
+                    try settings.check(bytes: image.bytes, of: "the source")
                 }
             }
             level = next
@@ -87,7 +87,7 @@ struct MirrorSource {
 
     private static func read(
         _ path: NodePath, known: MirroredNode?, isDeep: Bool, _ client: ZooKeeperClient, _ settings: MirrorSettings
-    ) async throws -> MirrorPicture.Reading {
+    ) async throws -> SourceImage.Reading {
         do throws(ZooKeeperError) {
             for _ in 0..<passes {
                 let (acl, stat) = try await client.acl(of: path.text)
@@ -126,7 +126,7 @@ extension Array where Element: Sendable {
     var groups: [[Element]] { stride(from: 0, to: count, by: 128).map { Array(self[$0...].prefix(128)) } }
 
     /// Maps the elements concurrently, with one task for each, and keeps their order.
-    func atOnce<R: Sendable>(_ work: @escaping @Sendable (Element) async throws -> R) async throws -> [R] {
+    func concurrentMap<R: Sendable>(_ work: @escaping @Sendable (Element) async throws -> R) async throws -> [R] {
         try await withThrowingTaskGroup(of: (Int, R).self) { group in
             for (index, element) in enumerated() { group.addTask { (index, try await work(element)) } }
             var results = [R?](repeating: nil, count: count)

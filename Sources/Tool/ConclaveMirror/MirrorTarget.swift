@@ -110,7 +110,7 @@ package struct MirrorTarget {
         while !level.isEmpty {
             var next: [NodePath] = []
             for group in level.groups {
-                let found = try await group.atOnce { [client, base, access = settings.access] path in
+                let found = try await group.concurrentMap { [client, base, access = settings.access] path in
                     let place = MirrorPlan.place(path, below: base)
                     let node = try await client.data(at: place)
                     let readers = access.readers(inCopy: try await client.acl(of: place).acl, own: own)
@@ -126,7 +126,7 @@ package struct MirrorTarget {
                     }
                     nodes[path] = node
                     next += names.map { path.appending($0.utf8) }
-                    bytes += MirrorPicture.cost(of: node, at: path)
+                    bytes += SourceImage.cost(of: node, at: path)
                 }
                 // Allow twice the limit, because an interrupted round leaves the new nodes beside the old ones.
                 try settings.check(bytes: bytes / 2, of: "the copy")
@@ -135,11 +135,11 @@ package struct MirrorTarget {
         }
     }
 
-    /// Updates the copy to match `picture`, the image of the source, and publishes the status `new`.
+    /// Updates the copy to match `image`, the image of the source, and publishes the status `new`.
     ///
     /// - Parameter isDue: whether to write the status even if no node has changed.
-    mutating func write(_ picture: MirrorPicture, _ new: MirrorStatus, isDue: Bool) async throws {
-        let plan = MirrorPlan(picture.changed, wanted: picture.nodes, copy: nodes, base: base, access: settings.access)
+    mutating func write(_ image: SourceImage, _ new: MirrorStatus, isDue: Bool) async throws {
+        let plan = MirrorPlan(image.changed, wanted: image.nodes, copy: nodes, base: base, access: settings.access)
         try await noteFingerprint()
         for (path, acl) in plan.narrowing { try await client.setACL(of: path, to: acl) }
         if !plan.isOneStep {
@@ -154,7 +154,7 @@ package struct MirrorTarget {
             try await commit(plan.batches.first ?? [], new)
         }
         for (path, acl) in plan.widening { try await client.setACL(of: path, to: acl) }
-        for path in picture.changed { nodes[path] = picture.nodes[path] }
+        for path in image.changed { nodes[path] = image.nodes[path] }
     }
 
     private mutating func commit(_ operations: [WriteOperation], _ new: MirrorStatus) async throws {

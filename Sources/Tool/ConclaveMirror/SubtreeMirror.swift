@@ -23,7 +23,7 @@ package struct SubtreeMirror {
     private var settings: MirrorSettings
     private let warn: @Sendable (String) -> Void
     /// The image of the source. It is kept across reconnections, so unchanged data is not transferred again.
-    private var picture: MirrorPicture
+    private var image: SourceImage
     private var safety: MirrorGuard
     private var source: MirrorSource?
     private var target: MirrorTarget?
@@ -43,7 +43,7 @@ package struct SubtreeMirror {
     ) {
         (self.from, self.to, self.settings, self.warn) = (from, to, settings, warn)
         runtime = to.runtime
-        picture = MirrorPicture(roots: settings.roots)
+        image = SourceImage(roots: settings.roots)
         safety = MirrorGuard(into: settings.into)
     }
 
@@ -93,7 +93,7 @@ package struct SubtreeMirror {
             }
             side = .source
             let (began, wholly) = (runtime.wallTime, nextComparison == nil)
-            let (through, isExact) = try await source.refresh(&picture, wholly: wholly, warn: warn)
+            let (through, isExact) = try await source.refresh(&image, wholly: wholly, warn: warn)
             if !settings.adopts, let before = status.throughZxid, through < before {
                 throw safety.foreign("the copy is at \(before), the source only at \(through)")
             }
@@ -103,13 +103,13 @@ package struct SubtreeMirror {
             if wholly { nextComparison = runtime.now.advanced(by: settings.compareEvery) }
             var new = MirrorStatus(roots: source.roots)
             (new.through, new.time, new.exact) = ("\(through)", began.milliseconds, isExact)
-            (new.nodes, new.leftOut) = (picture.nodes.count, picture.leftOut.count)
+            (new.nodes, new.leftOut) = (image.nodes.count, image.leftOut.count)
             side = .target
             let isDue = wholly || new.roots != status.roots || runtime.now >= nextStatus
             var target = self.target.take()
-            try await target?.write(picture, new, isDue: isDue)
+            try await target?.write(image, new, isDue: isDue)
             if isDue { nextStatus = runtime.now.advanced(by: Self.heartbeat) }
-            (self.target, picture.changed, settings.adopts) = (target, [], false)
+            (self.target, image.changed, settings.adopts) = (target, [], false)
             return target?.status
         } catch let error as ZooKeeperError {
             throw Interruption(side: side, cause: error)
@@ -124,7 +124,7 @@ package struct SubtreeMirror {
         let opened = try await MirrorTarget.open(to.session, settings, roots: source.roots) {
             try accept($0, source)
         }
-        if let opened { picture.changed = Set(opened.nodes.keys).union(picture.nodes.keys) }
+        if let opened { image.changed = Set(opened.nodes.keys).union(image.nodes.keys) }
         target = opened
         return opened?.status
     }
@@ -136,9 +136,9 @@ package struct SubtreeMirror {
     /// Throws or warns if the copy is about to lose nodes because they are now skipped or because a root was deleted.
     private func review(_ status: MirrorStatus, _ roots: [MirrorStatus.Root]) throws(MirrorRefusal) {
         guard let target else { return }
-        let lost = picture.changed.filter { picture.leftOut.contains($0) && target.nodes[$0] != nil }
+        let lost = image.changed.filter { image.leftOut.contains($0) && target.nodes[$0] != nil }
         if !settings.adopts, settings.access.hasIdentity, target.fingerprint != settings.fingerprint {
-            try safety.checkNothingIsLost(Array(lost.intersection(picture.denied)))
+            try safety.checkNothingIsLost(Array(lost.intersection(image.denied)))
         }
         if let text = MirrorGuard.text(Array(lost)) { warn("what is left out is deleted in the copy: \(text)") }
         for root in roots where root.isAbsent && !status.roots.contains(root) {

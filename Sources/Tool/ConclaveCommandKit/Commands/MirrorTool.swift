@@ -84,12 +84,17 @@ package enum MirrorTool: ToolCommand {
 
         let source = try EnsembleClient(connectingTo: hosts, options: reading)
         let target = try EnsembleClient(connectingTo: servers, options: options)
-        let voice = Voice(context.console, isQuiet: arguments.has(ServiceClient.quiet), serves: !arguments.has(once))
-        var mirror = SubtreeMirror(from: source, to: target, settings) { voice.warn($0) }
+        let reporter = Reporter(
+            context.console, isQuiet: arguments.has(ServiceClient.quiet), serves: !arguments.has(once))
+        var mirror = SubtreeMirror(from: source, to: target, settings) { reporter.warn($0) }
         var failure: (any Error)?
         do {
             try await target.ready()
-            if arguments.has(once) { try await copy(&mirror, into, voice) } else { try await follow(&mirror, voice) }
+            if arguments.has(once) {
+                try await copy(&mirror, into, reporter)
+            } else {
+                try await follow(&mirror, reporter)
+            }
         } catch let interruption as SubtreeMirror.Interruption {
             failure = explained(interruption)
         } catch {
@@ -123,11 +128,11 @@ package enum MirrorTool: ToolCommand {
         }
     }
 
-    private static func copy(_ mirror: inout SubtreeMirror, _ into: String, _ voice: Voice) async throws {
+    private static func copy(_ mirror: inout SubtreeMirror, _ into: String, _ reporter: Reporter) async throws {
         guard let status = try await mirror.round() else {
             throw ToolFailure("another mirror is on duty at \(into)", status: ExitCode.notAcquired)
         }
-        voice.say(status.line(at: SystemClock.wallTime()))
+        reporter.say(status.line(at: SystemClock.wallTime()))
     }
 
     private static func explained(_ interruption: SubtreeMirror.Interruption) -> ToolFailure {
@@ -138,12 +143,12 @@ package enum MirrorTool: ToolCommand {
         return ToolFailure("\(interruption.side): \(failure.message)\(hint)", status: failure.status)
     }
 
-    private static func follow(_ mirror: inout SubtreeMirror, _ voice: Voice) async throws {
+    private static func follow(_ mirror: inout SubtreeMirror, _ reporter: Reporter) async throws {
         // Report from a separate task, because the rounds block while a connection is down.
         let reporting = Task {
             while true {
                 try await Task.sleep(for: reportEvery)
-                voice.report()
+                reporter.report()
             }
         }
         defer { reporting.cancel() }
@@ -153,14 +158,14 @@ package enum MirrorTool: ToolCommand {
             let before = phase
             switch outcome {
             case .success(let status):
-                voice.status.withLock { $0 = status }
+                reporter.status.withLock { $0 = status }
                 phase = status == nil ? .standingBy : .copying
                 if phase != before {
-                    voice.say(status?.line(at: SystemClock.wallTime()) ?? "stands by: another mirror is on duty")
+                    reporter.say(status?.line(at: SystemClock.wallTime()) ?? "stands by: another mirror is on duty")
                 }
             case .failure(let interruption):
                 phase = .interrupted(interruption.side)
-                if phase != before { voice.warn("\(explained(interruption).message); trying on") }
+                if phase != before { reporter.warn("\(explained(interruption).message); trying on") }
             }
         }
     }
@@ -200,7 +205,7 @@ package enum MirrorTool: ToolCommand {
         }
     }
 
-    private final class Voice: Sendable {
+    private final class Reporter: Sendable {
         let status = Mutex<MirrorStatus?>(nil)
         private let console: Console
         private let isQuiet: Bool

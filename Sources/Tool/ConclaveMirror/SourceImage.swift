@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// The mirror's in-memory image of the source: the nodes that the copy should have. It includes every node's parent.
-struct MirrorPicture {
+struct SourceImage {
     /// The result of reading one node at the source.
     enum Reading: Sendable {
         case absent
@@ -12,7 +12,7 @@ struct MirrorPicture {
         case node(MirroredNode, children: [String]?)
 
         /// Why the node is left out, if it is.
-        var obstacle: String? {
+        var skipReason: String? {
             switch self {
             case .leftOut(let reason): reason
             case .denied: "the mirror may not read it (--from-auth)"

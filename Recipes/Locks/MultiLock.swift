@@ -120,7 +120,7 @@ public struct MultiLock: Sendable {
     {
         guard let first = members.first, members.count <= Self.memberLimit else {
             throw ZooKeeperError(
-                .badArguments, message: "\(members.count) locks together; 1 to \(Self.memberLimit) are allowed")
+                .badArguments, message: "a multi-lock needs 1 to \(Self.memberLimit) locks, not \(members.count)")
         }
         for (member, next) in zip(members, members.dropFirst()) where member.path.isSameNode(as: next.path) {
             throw ZooKeeperError(.badArguments, path: member.path, message: "the same lock is named twice")

@@ -100,7 +100,7 @@ extension Sequencer: Codable {
         let container = try decoder.singleValueContainer()
         let text = try container.decode(String.self)
         guard let sequencer = Sequencer(text) else {
-            throw Swift.DecodingError.dataCorruptedError(in: container, debugDescription: "no sequencer")
+            throw Swift.DecodingError.dataCorruptedError(in: container, debugDescription: "not a valid sequencer")
         }
         self = sequencer
     }

@@ -11,7 +11,7 @@ extension NodeRecord {
     init(_ bytes: [UInt8], at path: String, of recipe: String) throws(ZooKeeperError) {
         // Discard the decoder's error, because it would quote data that may belong to another application.
         guard let record = try? Self(configurationBytes: bytes), record.isSound else {
-            throw ZooKeeperError(.dataInconsistency, path: path, message: "the node is not that of \(recipe)")
+            throw ZooKeeperError(.dataInconsistency, path: path, message: "the node does not belong to \(recipe)")
         }
         self = record
     }

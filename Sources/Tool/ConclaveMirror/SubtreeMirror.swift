@@ -89,7 +89,7 @@ package struct SubtreeMirror {
             if let known = written.take(),
                 let text = MirrorGuard.text(target?.nodes.keys.filter { known[$0] == nil } ?? [])
             {
-                warn("somebody else has created \(text) in the copy; what the source does not have is deleted")
+                warn("another client has created \(text) in the copy; what the source does not have is deleted")
             }
             side = .source
             let (began, wholly) = (runtime.wallTime, nextComparison == nil)

@@ -265,7 +265,7 @@ struct MirrorToolTests {
             try await mirror.settle()
             try await west.user.create("/m/copy/mine")
             try await mirror.settle()
-            #expect(warnings.text.hasPrefix("somebody else has created /mine in the copy"))
+            #expect(warnings.text.hasPrefix("another client has created /mine in the copy"))
         }
     }
 

@@ -165,7 +165,7 @@ package enum MirrorTool: ToolCommand {
                 }
             case .failure(let interruption):
                 phase = .interrupted(interruption.side)
-                if phase != before { reporter.warn("\(explained(interruption).message); trying on") }
+                if phase != before { reporter.warn("\(explained(interruption).message); retrying") }
             }
         }
     }

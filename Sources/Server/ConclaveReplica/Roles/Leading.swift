@@ -22,8 +22,8 @@ struct Leading: Sendable {
             options: member.options, configuration: member.membership.configuration,
             lastSeen: member.membership.pending,
             acceptedEpoch: log.acceptedEpoch, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
-            history: log.recent, now: now)
-        hub = LearnerHub(machine, &member)
+            history: log.recent, naming: member.makeNaming(), now: now)
+        hub = LearnerHub(machine)
         for (link, bytes) in member.earlyLinks.take() {
             hub.accept(link, now: now)
             hub.machine.received(bytes.span, on: link, now: now)
@@ -59,10 +59,11 @@ struct Leading: Sendable {
     private mutating func fillBatch(_ member: inout Member) {
         guard afterChange.isEmpty else { return swap(&batch, &afterChange) }
         guard member.server.pipeline.hasProposals else { return }
-        var (window, now) = (hub.machine.window, member.now)
-        window.setRoundTrip(milliseconds: member.elector.roundTripMilliseconds)
-        while let proposal = member.server.nextProposal(if: { window.admits($0, now: now) }) { batch.append(proposal) }
-        hub.machine.window = window
+        let now = member.now
+        hub.machine.setRoundTrip(milliseconds: member.elector.roundTripMilliseconds)
+        while let proposal = member.server.nextProposal(if: { hub.machine.admitsProposal(bytes: $0, now: now) }) {
+            batch.append(proposal)
+        }
     }
 
     /// Sends the batch to the own log and to the followers.

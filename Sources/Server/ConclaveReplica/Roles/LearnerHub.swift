@@ -9,10 +9,7 @@ struct LearnerHub: Sendable {
     var machine: LeaderMachine
     private var links: [LinkID] = []
 
-    init(_ machine: LeaderMachine, _ member: inout Member) {
-        self.machine = machine
-        self.machine.naming = member.makeNaming()
-    }
+    init(_ machine: LeaderMachine) { self.machine = machine }
 
     /// Reaches into an optional hub without copying it.
     mutating func update(_ body: (inout LearnerHub) -> Void) { body(&self) }

@@ -41,13 +41,11 @@ struct Learning: Sendable {
             options.connectRetryMilliseconds =
                 min(options.connectRetryMilliseconds, 60_000) * member.candidacy.backOff(toward: leader)
         }
-        var machine = LearnerMachine(
+        return LearnerMachine(
             options: options, role: role, leader: leader, acceptedEpoch: member.log.acceptedEpoch,
             currentEpoch: member.log.currentEpoch, lastZxid: member.log.lastLogged, wantsSnapshotIn: wantsSnapshotIn,
-            configuration: member.membership.configuration, now: member.now)
-        machine.hasForgotten = member.isHealing
-        machine.own = member.elector.greeting == nil ? nil : member.lineage.own(digest: member.digest)
-        return machine
+            configuration: member.membership.configuration, hasForgotten: member.isHealing,
+            own: member.elector.greeting == nil ? nil : member.lineage.own(digest: member.digest), now: member.now)
     }
 
     /// The observers hear of what was committed before their connections are closed: it may name who leads next.
@@ -317,8 +315,8 @@ struct Learning: Sendable {
             let relaying = LeaderMachine(
                 relayingIn: epoch, confirmsSessions: machine.leaderConfirmsSessions, options: member.options,
                 configuration: member.membership.configuration, lastZxid: member.server.tree.lastProcessed,
-                history: member.log.recent, now: member.now)
-            relay = LearnerHub(relaying, &member)
+                history: member.log.recent, naming: member.makeNaming(), now: member.now)
+            relay = LearnerHub(relaying)
         }
         member.actions.append(.roleChanged(role))
     }

@@ -263,7 +263,7 @@ struct LeaderBroadcastTests {
     func lastZxid() throws {
         var leader = try LeaderHarness(voters: [1])
         _ = leader.actions()
-        leader.machine.tracker.skip(to: zxid(1, UInt32.max - 3))
+        leader.machine.skipZxidsForTesting(to: zxid(1, UInt32.max - 3))
         leader.propose(count: 5)
         #expect(leader.machine.nextZxid == nil)
         leader.synced(zxid(1, UInt32.max - 1))

@@ -180,7 +180,7 @@ struct Member: Sendable {
             tree.beginEpoch(at: Zxid(rawValue: max(tree.lastProcessed, log.lastLogged).rawValue + 1))
             server.replace(tree)
             log.replace(endingAt: tree.lastProcessed)
-            log.mustReload = true
+            log.requireReload()
             updateLineage { $0.rename(inEpoch: Int64(tree.lastProcessed.epoch)) }
             storage.add(.replaceHistory)
             restoration = .writing
@@ -255,7 +255,8 @@ struct Member: Sendable {
     /// - Returns: why the role ends; `nil` if there is nobody to learn from.
     mutating func distrustTree() -> String? {
         guard !membership.otherVoters.isEmpty else { return nil }
-        (lineage.isWrong, log.mustReload) = (true, true)
+        lineage.isWrong = true
+        log.requireReload()
         candidacy.standAside(until: now.advanced(byMilliseconds: options.syncMilliseconds))
         return "serves no longer: digest mismatch in its tree"
     }
@@ -375,7 +376,8 @@ struct Member: Sendable {
         for warning in data.recovered.warnings { actions.log(.warning, warning) }
         let text = "has repaired its log; entries fetched from other servers: \(healing.entryCount)"
         actions.log(.info, text, .healed)
-        (log.acceptedEpoch, log.currentEpoch) = (data.epochs.accepted, data.epochs.current)
+        log.savedAcceptedEpoch(data.epochs.accepted)
+        log.savedCurrentEpoch(data.epochs.current)
         server.replace(tree)
         log.replace(endingAt: tree.lastProcessed)
         snapshots.isDue = true

@@ -329,12 +329,12 @@ package struct ReplicaMachine: Sendable {
             member.snapshots.synced(replay: replay, isDue: isSnapshotDue, treeBytes: treeBytes)
             synced(receipt)
         case .acceptedEpochSaved(let epoch):
-            member.log.acceptedEpoch = epoch
+            member.log.savedAcceptedEpoch(epoch)
             member.savedEpoch()
             role.asLeader { $0.hub.machine.savedAcceptedEpoch(now: now) }
             role.asLearner { $0.machine.savedAcceptedEpoch(now: now) }
         case .currentEpochSaved(let epoch):
-            member.log.currentEpoch = epoch
+            member.log.savedCurrentEpoch(epoch)
             member.savedEpoch()
             if member.isHealing {
                 member.healed("has recovered its data")
@@ -351,7 +351,7 @@ package struct ReplicaMachine: Sendable {
         case .notCut: role.asLearner { $0.machine.truncationFailed(now: now) }
         case .snapshot(let report, let serial):
             guard member.stored(report, serial: serial) else { return }
-            member.log.mustReload = false
+            member.log.installedSnapshot()
             if member.lineage.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
                 member.actions.log(.info, "has replaced its tree with the leader's", .healed)
             }
@@ -443,7 +443,7 @@ package struct ReplicaMachine: Sendable {
     /// Looks for a leader, if the history stands; or takes the one that is known. To lead takes the promises of a quorum, whoever
     /// says so: a wrong word costs time and nothing else.
     private mutating func settle() {
-        if exchange(&member.log.mustReload, with: false) { return member.storage.add(.reload(cuttingTo: nil)) }
+        if member.log.takeReload() { return member.storage.add(.reload(cuttingTo: nil)) }
         let next = member.candidacy.designated.take()
         guard let next, !member.isHealing, !member.lineage.isSuperseded else { return beginLooking() }
         role = .looking(readOnlyAt: nil)

@@ -271,7 +271,7 @@ struct Learning: Sendable {
             pulsed(machine.leader, member)
         case .designated(let next): member.candidacy.designated = next
         case .lookAgain(let reason, let memoryIsStale):
-            if memoryIsStale { member.log.mustReload = true }
+            if memoryIsStale { member.log.requireReload() }
             return "follows no longer: " + reason
         case .log(let event): member.actions.append(.log(event))
         }
@@ -281,7 +281,7 @@ struct Learning: Sendable {
     /// From here on memory is not what the disk has, until the tree has been written there. A snapshot of the old tree would go on
     /// with the new one.
     private func beginSnapshot(_ member: inout Member) {
-        member.log.mustReload = true
+        member.log.requireReload()
         member.snapshots.abandon(&member.storage)
         member.server.dropInFlight(after: .zero)
         member.server.withTree { $0.beginLoading() }

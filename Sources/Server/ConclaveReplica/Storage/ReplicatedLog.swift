@@ -10,10 +10,10 @@ import ConclaveWire
 /// own log the next leader has, and nobody is served here before this server has it again.
 struct ReplicatedLog: Sendable {
     /// As the disk has them.
-    var acceptedEpoch: Int64
-    var currentEpoch: Int64
+    private(set) var acceptedEpoch: Int64
+    private(set) var currentEpoch: Int64
     /// Memory has what the disk does not, and must not be built on before it has been read again or has replaced the history.
-    var mustReload = false
+    private(set) var mustReload = false
     private(set) var lastLogged: Zxid
     private(set) var syncedThrough: Zxid
     private(set) var committedThrough: Zxid
@@ -79,6 +79,21 @@ struct ReplicatedLog: Sendable {
         end(at: zxid)
         recent.removeAll(after: zxid)
     }
+
+    /// Records that storage has made the accepted epoch durable.
+    mutating func savedAcceptedEpoch(_ epoch: Int64) { acceptedEpoch = epoch }
+
+    /// Records that storage has made the current epoch durable.
+    mutating func savedCurrentEpoch(_ epoch: Int64) { currentEpoch = epoch }
+
+    /// Records that the tree in memory no longer matches the history on disk.
+    mutating func requireReload() { mustReload = true }
+
+    /// Clears ``mustReload`` and returns its old value. If that is `true`, the caller must request the reload.
+    mutating func takeReload() -> Bool { exchange(&mustReload, with: false) }
+
+    /// Records that a snapshot of the tree has replaced the history on disk, so that memory and disk match again.
+    mutating func installedSnapshot() { mustReload = false }
 
     private mutating func end(at zxid: Zxid) {
         (lastLogged, syncedThrough, committedThrough, uncommitted) = (zxid, zxid, zxid, RingBuffer())

@@ -26,7 +26,7 @@ struct Member: Sendable {
     var earlyLinks = EarlyLinks()
     var lineage = Lineage()
     private(set) var membership: Membership
-    private(set) var healing = Healing()
+    private(set) var soundness = Soundness.whole
     var actions: [ReplicaAction] = []
 
     init(
@@ -277,7 +277,7 @@ struct Member: Sendable {
         return true
     }
 
-    // MARK: Healing
+    // MARK: The state of the data on disk
 
     /// Whether this server has no vote, because it may have lost what it has acknowledged.
     var isHealing: Bool { elector.machine.hasForgotten }
@@ -296,104 +296,17 @@ struct Member: Sendable {
                 "has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
             actions.log(.warning, text + data.lastResort)
         }
-        healing = Healing(lastResort: data.lastResort)
-        become(data.soundness)
-        switch data.soundness {
-        case .whole, .empty: break
-        case .borrowed(let owner):
-            awaitHealing(.warning, "has the files of server \(owner)", or: "all voters are reachable, or ")
-        case .blank: awaitHealing(.info, "has no data")
-        case .fetching: awaitHealing(.warning, "was stopped while it was recovering its data")
-        case .damaged(let error, _):
-            awaitHealing(.warning, "has detected data corruption: \(error.withoutAdvice)")
-        }
-    }
-
-    /// This server is empty, and others have data.
-    mutating func foundHistory() {
-        updateLineage { [membership] in $0.mayHaveMet(membership.otherVoters) }
-        become(.blank)
-        awaitHealing(.info, "has no data, but other servers do")
-    }
-
-    mutating func healed(_ how: String) {
-        actions.log(.info, how + ", and votes from now on", .healed)
-        become(.whole)
     }
 
     /// The disk must know that it is not whole before it holds a promise again.
     mutating func promise(_ epoch: Int64) {
-        if isHealing, healing.soundness != .fetching { storage.add(.beginHealing) }
+        if isHealing, soundness != .fetching { storage.add(.beginHealing) }
         storage.add(.saveAcceptedEpoch(epoch))
     }
 
-    mutating func beganHealing(aside: [String]) {
-        become(.fetching)
-        if !aside.isEmpty { actions.log(.warning, "has moved its files to \(aside.joined(separator: " and "))") }
-    }
-
-    /// With an epoch on its disk a server is no longer new.
-    mutating func savedEpoch() { if healing.soundness == .empty || elector.memory == .new { become(.whole) } }
-
-    /// A leader that it had reached is gone, perhaps in the middle of a snapshot.
-    mutating func lostLeader() { if isHealing { healing.postponeAlert(options, now: now) } }
-
-    /// For a server without a leader.
-    /// - Returns: whether storage has been asked to repair the log.
-    mutating func tickHealing() -> Bool {
-        switch isHealing ? healing.tick(now: now) : nil {
-        case .alert(let text): actions.log(.error, text, .cannotHeal)
-        case .ask(let zxids) where candidacy.decision == nil:
-            for voter in membership.configuration.voters { send(.wanted(zxids), to: voter) }
-        case .repair(let step) where candidacy.decision == nil:
-            storage.add(step)
-            return true
-        case .ask, .repair, nil: break
-        }
-        return false
-    }
-
-    mutating func received(_ message: RepairMessage, from other: ServerID) {
-        switch message {
-        case .wanted(let zxids): storage.search(zxids, for: other)
-        case .found(let entries): healing.received(entries, now: now)
-        }
-    }
-
-    mutating func found(_ entries: [RepairMessage.Entry]) {
-        let asker = storage.searched()
-        if !entries.isEmpty { send(.found(entries), to: asker) }
-    }
-
-    mutating func filledHoles(_ data: MemberData, _ tree: DataTree) {
-        defer { become(data.soundness) }
-        // What was decided meanwhile was decided for a server without data.
-        candidacy.dropDecision()
-        if case .damaged(let error, _) = data.soundness {
-            return actions.log(
-                .warning, "log repair failed with the entries from other servers: \(error.withoutAdvice)")
-        }
-        for warning in data.recovered.warnings { actions.log(.warning, warning) }
-        let text = "has repaired its log; entries fetched from other servers: \(healing.entryCount)"
-        actions.log(.info, text, .healed)
-        log.savedAcceptedEpoch(data.epochs.accepted)
-        log.savedCurrentEpoch(data.epochs.current)
-        server.replace(tree)
-        log.replace(endingAt: tree.lastProcessed)
-        snapshots.isDue = true
-    }
-
-    private mutating func send(_ message: RepairMessage, to other: ServerID) {
-        if let link = elector.links.link(to: other) { actions.append(.link(.send(link, message.frame))) }
-    }
-
-    private mutating func awaitHealing(_ level: EventLevel, _ reason: String, or other: String = "") {
-        actions.log(level, "\(reason); it has no vote until \(other)the others have brought it up to date", .healing)
-        healing.begin(options, now: now)
-    }
-
-    private mutating func become(_ soundness: Soundness) {
-        healing.become(soundness)
+    /// Records whether the data on disk are intact, which decides whether this server may vote.
+    mutating func setSoundness(_ soundness: Soundness) {
+        self.soundness = soundness
         elector.memory =
             switch soundness {
             case .whole: log.lastLogged == .zero && log.currentEpoch == 0 ? .new : .whole

@@ -21,6 +21,7 @@ package struct ReplicaMachine: Sendable {
 
     private(set) var member: Member
     private(set) var role = ReplicaRole.settling
+    private var healing = Healing()
 
     /// Takes over what recovery has found.
     ///
@@ -51,7 +52,11 @@ package struct ReplicaMachine: Sendable {
     }
 
     /// Takes what storage has found out about its files. Before ``ReplicaEvent/start``.
-    package mutating func assess(_ data: MemberData) { member.assess(data) }
+    package mutating func assess(_ data: MemberData) {
+        member.assess(data)
+        healing.assess(data, &member)
+    }
+
     /// An empty server waits for every voter before it begins a history. Before ``ReplicaEvent/start``.
     package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
 
@@ -176,7 +181,7 @@ package struct ReplicaMachine: Sendable {
         case .leading(let box): return min(deadline, box.value.nextDeadline(member))
         case .learning(let box): return min(deadline, box.value.nextDeadline(member))
         case .looking(let readOnlyAt):
-            if member.isHealing { deadline = min(deadline, member.healing.nextDeadline) }
+            if member.isHealing { deadline = min(deadline, healing.nextDeadline) }
             if member.candidacy.isElected { deadline = min(deadline, member.healthDeadline) }
             return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextCall)
         case .standalone, .settling, .stopped: return deadline
@@ -251,13 +256,13 @@ package struct ReplicaMachine: Sendable {
             role.asLearner { $0.relay?.machine.adopted(configuration) }
         case .foundHistory:
             endReadOnly()
-            member.foundHistory()
-        case .heardEverybody: member.healed("has heard the last zxid of all other voters")
+            healing.foundHistory(&member)
+        case .heardEverybody: healing.healed("has heard the last zxid of all other voters", &member)
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
             leave("serves no longer: the history of server \(server) has replaced the history of this server")
-        case .repair(let message, let server): member.received(message, from: server)
+        case .repair(let message, let server): healing.received(message, from: server, &member)
         case .lookingSeen(let server):
             let delay = 3 * member.elector.roundTripMilliseconds + member.diskAllowanceMilliseconds
             role.asLeader { $0.hub.machine.voterIsLooking(server, delayMilliseconds: delay, now: now) }
@@ -330,14 +335,14 @@ package struct ReplicaMachine: Sendable {
             synced(receipt)
         case .acceptedEpochSaved(let epoch):
             member.log.savedAcceptedEpoch(epoch)
-            member.savedEpoch()
+            healing.savedEpoch(&member)
             role.asLeader { $0.hub.machine.savedAcceptedEpoch(now: now) }
             role.asLearner { $0.machine.savedAcceptedEpoch(now: now) }
         case .currentEpochSaved(let epoch):
             member.log.savedCurrentEpoch(epoch)
-            member.savedEpoch()
+            healing.savedEpoch(&member)
             if member.isHealing {
-                member.healed("has recovered its data")
+                healing.healed("has recovered its data", &member)
                 // The leader was lost meanwhile, and the election has begun without this server's vote.
                 if role.phase == .looking, member.candidacy.decision == nil { look() }
             }
@@ -362,9 +367,9 @@ package struct ReplicaMachine: Sendable {
         case .purged(let names):
             member.storage.purged()
             if !names.isEmpty { member.actions.log(.info, "purged \(names.count) old files") }
-        case .beganHealing(let aside): member.beganHealing(aside: aside)
-        case .filledHoles(let data, let tree): member.filledHoles(data, tree)
-        case .foundEntries(let entries): member.found(entries)
+        case .beganHealing(let aside): healing.beganHealing(aside: aside, &member)
+        case .filledHoles(let data, let tree): healing.filledHoles(data, tree, &member)
+        case .foundEntries(let entries): healing.found(entries, &member)
         case .historySaved: break
         }
     }
@@ -405,7 +410,7 @@ package struct ReplicaMachine: Sendable {
         role.asLearner { $0.end(&member) }
         let learner = exchange(&role, with: next).learning?.value.machine
         if member.candidacy.designated != member.options.myID { member.earlyLinks.close(&member.actions) }
-        if learner?.hasNotReachedLeader == false { member.lostLeader() }
+        if learner?.hasNotReachedLeader == false { healing.lostLeader(&member) }
         member.candidacy.ended(
             following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
         // The next leader is usually found sooner than a client that is turned away finds it.
@@ -480,7 +485,7 @@ package struct ReplicaMachine: Sendable {
             look()
             member.candidacy.ended(now: now)
         }
-        if member.tickHealing() { return role = .settling }
+        if healing.tick(&member) { return role = .settling }
         if let alert = member.lineage.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
     }
 

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStorage
 import Testing
 
 @testable import ConclaveReplica
@@ -9,7 +10,7 @@ struct HealingAlertTests {
     func postponed() {
         let options = EnsembleOptions(myID: ServerID(rawValue: 1))
         var healing = Healing()
-        healing.begin(options, now: .start)
+        healing.begin(options, .blank, now: .start)
         let due = healing.nextDeadline
         healing.postponeAlert(options, now: due)
         let later = due.advanced(byMilliseconds: due.milliseconds(since: .start))

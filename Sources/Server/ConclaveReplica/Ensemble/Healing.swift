@@ -20,9 +20,8 @@ struct Healing: Sendable {
     private static let firstGapMilliseconds: Int64 = 500
     private static let longestGapMilliseconds: Int64 = 16_000
 
-    private(set) var soundness = Soundness.whole
     /// The command that gives up what is lost.
-    private let lastResort: String
+    private var lastResort: String
     /// What others may have entries for; none once that has been tried.
     private var holes: [LogHole] = []
     private var entries: [Zxid: [UInt8]] = [:]
@@ -33,15 +32,118 @@ struct Healing: Sendable {
     init(lastResort: String = "") { self.lastResort = lastResort }
 
     var nextDeadline: Instant { min(nextQuestion, nextAlert) }
-    var entryCount: Int { entries.count }
     private var missing: [Zxid] { holes.flatMap(\.zxids).filter { entries[$0] == nil } }
 
-    mutating func become(_ soundness: Soundness) {
-        (self.soundness, holes, entries, nextQuestion) = (soundness, [], [:], .distantFuture)
+    // MARK: Events
+
+    /// Starts healing if recovery has found the data missing, corrupt or copied from another server.
+    mutating func assess(_ data: MemberData, _ member: inout Member) {
+        lastResort = data.lastResort
+        become(data.soundness, &member)
+        switch data.soundness {
+        case .whole, .empty: break
+        case .borrowed(let owner):
+            awaitHealing(.warning, "has the files of server \(owner)", or: "all voters are reachable, or ", &member)
+        case .blank: awaitHealing(.info, "has no data", &member)
+        case .fetching: awaitHealing(.warning, "was stopped while it was recovering its data", &member)
+        case .damaged(let error, _):
+            awaitHealing(.warning, "has detected data corruption: \(error.withoutAdvice)", &member)
+        }
     }
 
+    /// This server is empty, and others have data.
+    mutating func foundHistory(_ member: inout Member) {
+        member.updateLineage { [others = member.membership.otherVoters] in $0.mayHaveMet(others) }
+        become(.blank, &member)
+        awaitHealing(.info, "has no data, but other servers do", &member)
+    }
+
+    mutating func healed(_ how: String, _ member: inout Member) {
+        member.actions.log(.info, how + ", and votes from now on", .healed)
+        become(.whole, &member)
+    }
+
+    mutating func beganHealing(aside: [String], _ member: inout Member) {
+        become(.fetching, &member)
+        if !aside.isEmpty { member.actions.log(.warning, "has moved its files to \(aside.joined(separator: " and "))") }
+    }
+
+    /// With an epoch on its disk a server is no longer new.
+    mutating func savedEpoch(_ member: inout Member) {
+        if member.soundness == .empty || member.elector.memory == .new { become(.whole, &member) }
+    }
+
+    /// A leader that it had reached is gone, perhaps in the middle of a snapshot.
+    mutating func lostLeader(_ member: inout Member) {
+        if member.isHealing { postponeAlert(member.options, now: member.now) }
+    }
+
+    /// For a server without a leader.
+    /// - Returns: whether storage has been asked to repair the log.
+    mutating func tick(_ member: inout Member) -> Bool {
+        switch member.isHealing ? tick(now: member.now) : nil {
+        case .alert(let text): member.actions.log(.error, text, .cannotHeal)
+        case .ask(let zxids) where member.candidacy.decision == nil:
+            for voter in member.membership.configuration.voters { send(.wanted(zxids), to: voter, &member) }
+        case .repair(let step) where member.candidacy.decision == nil:
+            member.storage.add(step)
+            return true
+        case .ask, .repair, nil: break
+        }
+        return false
+    }
+
+    mutating func received(_ message: RepairMessage, from other: ServerID, _ member: inout Member) {
+        switch message {
+        case .wanted(let zxids): member.storage.search(zxids, for: other)
+        case .found(let entries): received(entries, now: member.now)
+        }
+    }
+
+    func found(_ entries: [RepairMessage.Entry], _ member: inout Member) {
+        let asker = member.storage.searched()
+        if !entries.isEmpty { send(.found(entries), to: asker, &member) }
+    }
+
+    mutating func filledHoles(_ data: MemberData, _ tree: DataTree, _ member: inout Member) {
+        defer { become(data.soundness, &member) }
+        // What was decided meanwhile was decided for a server without data.
+        member.candidacy.dropDecision()
+        if case .damaged(let error, _) = data.soundness {
+            return member.actions.log(
+                .warning, "log repair failed with the entries from other servers: \(error.withoutAdvice)")
+        }
+        for warning in data.recovered.warnings { member.actions.log(.warning, warning) }
+        let text = "has repaired its log; entries fetched from other servers: \(entries.count)"
+        member.actions.log(.info, text, .healed)
+        member.log.savedAcceptedEpoch(data.epochs.accepted)
+        member.log.savedCurrentEpoch(data.epochs.current)
+        member.server.replace(tree)
+        member.log.replace(endingAt: tree.lastProcessed)
+        member.snapshots.isDue = true
+    }
+
+    private func send(_ message: RepairMessage, to other: ServerID, _ member: inout Member) {
+        if let link = member.elector.links.link(to: other) { member.actions.append(.link(.send(link, message.frame))) }
+    }
+
+    private mutating func awaitHealing(
+        _ level: EventLevel, _ reason: String, or other: String = "", _ member: inout Member
+    ) {
+        member.actions.log(
+            level, "\(reason); it has no vote until \(other)the others have brought it up to date", .healing)
+        begin(member.options, member.soundness, now: member.now)
+    }
+
+    private mutating func become(_ soundness: Soundness, _ member: inout Member) {
+        (holes, entries, nextQuestion) = ([], [:], .distantFuture)
+        member.setSoundness(soundness)
+    }
+
+    // MARK: The schedule of repair requests and alerts
+
     /// Begins to wait for the others. The alert comes after the longest wait for a voter that is down.
-    mutating func begin(_ options: EnsembleOptions, now: Instant) {
+    mutating func begin(_ options: EnsembleOptions, _ soundness: Soundness, now: Instant) {
         postponeAlert(options, now: now)
         guard case .damaged(_, let holes) = soundness, !holes.isEmpty else { return }
         (self.holes, nextQuestion) = (holes, now.advanced(byMilliseconds: questionGap))

@@ -13,8 +13,8 @@ struct LogRepairTests {
 
     init() {
         let hole = LogHole(file: Zxid(rawValue: 1), bytes: 20..<30, zxids: zxids)
-        healing.become(.damaged(StorageError(.corrupt, "bad checksum"), holes: [hole]))
-        healing.begin(EnsembleOptions(myID: 1), now: .start)
+        healing.begin(
+            EnsembleOptions(myID: 1), .damaged(StorageError(.corrupt, "bad checksum"), holes: [hole]), now: .start)
     }
 
     private mutating func receive(_ zxid: Int64, bytes: Int) -> Healing.Duty? {

@@ -34,8 +34,10 @@ struct SampleServer {
         var store = Store(disk: MemoryDisk(), dataDirectory: "/data", logDirectory: "/data")
         var loader = TreeLoader(options: TreeOptions())
         _ = try store.recover(into: &loader)
+        var options = ServerOptions()
+        options.turnNanoseconds = nil
         replica = make(
-            ServerMachine(options: ServerOptions(), tree: DataTree(), commandWords: [], at: moment), moment.now)
+            ServerMachine(options: options, tree: DataTree(), commandWords: [], at: moment), moment.now)
         performer = StoragePerformer(store, for: replica)
         handle(.start)
     }

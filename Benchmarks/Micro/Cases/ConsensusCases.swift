@@ -17,7 +17,7 @@ private struct SampleLeader {
                     EnsembleMember.Address(host: "127.0.0.1", quorumPort: 2000 + number, electionPort: 3000 + number)
                 ], role: .participant)
         }
-        let options = EnsembleOptions(myID: ServerID(rawValue: 1))
+        let options = EnsembleOptions(benchmarking: ServerID(rawValue: 1))
         machine = LeaderMachine(
             options: options, configuration: try EnsembleConfiguration(members: members, version: 0), acceptedEpoch: 0,
             currentEpoch: 0, lastZxid: .zero, history: CommittedLog(after: .zero, options: options), now: now)
@@ -102,3 +102,12 @@ let consensusCases: [MicroCase] = [
         }
     },
 ]
+
+extension EnsembleOptions {
+    /// The options with which the thresholds were recorded. Heartbeats and leases would add work to the counts.
+    init(benchmarking server: ServerID) {
+        self.init(myID: server)
+        tickMilliseconds = 2_000
+        disableHeartbeatsAndLeases()
+    }
+}

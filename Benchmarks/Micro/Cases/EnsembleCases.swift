@@ -23,7 +23,7 @@ private final class SampleEnsemble {
         servers = try members.map { member in
             try SampleServer { server, now in
                 ReplicaMachine(
-                    options: EnsembleOptions(myID: member.id), configuration: configuration, role: .participant,
+                    options: EnsembleOptions(benchmarking: member.id), configuration: configuration, role: .participant,
                     server: server, acceptedEpoch: 0, currentEpoch: 0, history: [], now: now)
             }
         }

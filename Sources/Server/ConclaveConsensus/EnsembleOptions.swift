@@ -5,7 +5,8 @@ import ConclaveWire
 package struct EnsembleOptions: Sendable {
     package var myID: ServerID
     /// The unit of the limits below.
-    package var tickMilliseconds: Int64 = 2000
+    package var tickMilliseconds = EnsembleOptions.defaultTickMilliseconds
+    package static let defaultTickMilliseconds: Int64 = 3000
     /// Ticks for finding each other and catching up.
     package var initLimit: Int64 = 10
     /// Ticks without a sign of life, or a proposal without its acknowledgement, before a connection counts as dead.
@@ -18,9 +19,9 @@ package struct EnsembleOptions: Sendable {
     // MARK: Heartbeats and leases
 
     /// After how long a leader that hangs is replaced; 0 leaves that to ``syncLimit``, as the reference does.
-    package var leaderTimeoutMilliseconds: Int64 = 0
+    package var leaderTimeoutMilliseconds: Int64 = 800
     /// For how long after a PING this server helps nobody else to lead; 0 for no leases.
-    package var leaseMilliseconds: Int64 = 0
+    package var leaseMilliseconds: Int64 = 20
     /// The share of a follower's lease that a leader relies on. The rest is for clocks that go at different rates.
     package var leasePercent: Int64 = 90
 
@@ -98,6 +99,9 @@ package struct EnsembleOptions: Sendable {
     package var learnerLinkLimit = 1_000
 
     package init(myID: ServerID) { self.myID = myID }
+
+    /// Turns off heartbeats and leases, which are Conclave's extensions to Apache ZooKeeper's protocol.
+    package mutating func disableHeartbeatsAndLeases() { (leaderTimeoutMilliseconds, leaseMilliseconds) = (0, 0) }
 
     /// From connecting to catching up.
     package var initMilliseconds: Int64 { Self.product(initLimit, tickMilliseconds) }

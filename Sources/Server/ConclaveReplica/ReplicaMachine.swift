@@ -45,8 +45,10 @@ package struct ReplicaMachine: Sendable {
 
     /// A standalone server: an ensemble of one, whose own receipt commits.
     package init(alone server: ServerMachine, rules: StorageRules = StorageRules(), replayed: Int = 0, now: Instant) {
+        var options = EnsembleOptions(myID: ServerID(rawValue: 1))
+        options.disableHeartbeatsAndLeases()
         self.init(
-            options: EnsembleOptions(myID: ServerID(rawValue: 1)), configuration: .alone, role: .participant,
+            options: options, configuration: .alone, role: .participant,
             server: server, rules: rules, replayed: replayed, acceptedEpoch: 0, currentEpoch: 0, history: [], now: now)
         role = .standalone
     }

@@ -1,10 +1,11 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveTree
 
 /// The rules and limits of one server machine, as plain values.
 package struct ServerOptions: Sendable {
     /// The length of a tick; sessions expire on tick boundaries.
-    package var tickMilliseconds: Int64 = 3000
+    package var tickMilliseconds = EnsembleOptions.defaultTickMilliseconds
     /// `nil` means two ticks.
     package var minimumSessionTimeoutMilliseconds: Int64?
     /// `nil` means twenty ticks.
@@ -13,7 +14,7 @@ package struct ServerOptions: Sendable {
     package var sizes = SizeLimits()
     package var backPressure = BackPressureOptions()
     /// See ``TurnBudget``; `nil` for none, for a driver that has no turns.
-    package var turnNanoseconds: Int?
+    package var turnNanoseconds: Int? = TurnBudget.defaultNanoseconds
     package var connectionThrottle = ThrottleOptions()
     package var sessionLimit = Limits.sessions.value
     package var watchBudget = WatchTable.Budget()

@@ -449,10 +449,7 @@ struct ReplicaRing {
     ) throws -> (ring: ReplicaRing, leader: ServerID, followers: [ServerID]) {
         var ring = try ReplicaRing(
             count + observers, apart: false, observers: observers,
-            ensemble: {
-                ($0.leaderTimeoutMilliseconds, $0.leaseMilliseconds) = (800, 20)
-                change(&$0)
-            })
+            ensemble: change)
         ring.advance(milliseconds: 3_000)
         let leader = try #require(ring.leader)
         return (ring, leader, ring.nodes.map(\.options.myID).filter { ring.role($0) == .follower })

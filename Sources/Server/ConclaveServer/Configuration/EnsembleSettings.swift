@@ -1,10 +1,13 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveReplica
 
 /// How a server takes part in an ensemble: who belongs to it, which of them this server is, and its limits.
 ///
 /// Every property names the key of Apache ZooKeeper's configuration file that sets it, and its default.
 package struct EnsembleSettings: Sendable {
+    private static let defaults = EnsembleOptions(myID: ServerID(rawValue: 0))
+
     // MARK: Members
 
     /// The ensemble as the files list it; a newer one may be in the data. Keys `server.N`, `group.N`, `weight.N`.
@@ -23,20 +26,20 @@ package struct EnsembleSettings: Sendable {
     /// Whether a single voter may stand alone. Key `standaloneEnabled`, `true`.
     package var standaloneEnabled = true
     /// Whether the ensemble can be changed while it runs. Key `reconfigEnabled`, `false`.
-    package var reconfigEnabled = false
+    package var reconfigEnabled = defaults.reconfigEnabled
     /// Whether this server serves clients itself while it leads. Key `leaderServes`, `yes`.
-    package var leaderServesClients = true
+    package var leaderServesClients = ServerOptions().leaderServesClients
     /// Whether sessions stay on the server that the client is connected to: they cost no transaction, own no ephemeral
     /// nodes and end when the client goes to another server. All servers should have the same. Key
     /// `localSessionsEnabled`, `false`.
-    package var localSessionsEnabled = false
+    package var localSessionsEnabled = ServerOptions().localSessions
     /// Whether such a session becomes a global one when it creates an ephemeral node. Key
     /// `localSessionsUpgradingEnabled`, `false`.
-    package var localSessionsUpgradingEnabled = false
+    package var localSessionsUpgradingEnabled = ServerOptions().upgradesLocalSessions
     /// Whether a server that has looked for a leader for two seconds, or a tick if that is longer, lets clients read
     /// that ask for it. The word `isro` is then always answered. Key `readonlymode.enabled`, `false`; Apache's servers
     /// take it only as a property of their JVM.
-    package var readOnlyModeEnabled = false
+    package var readOnlyModeEnabled = ServerOptions().readOnlyMode
 
     // MARK: Limits
 
@@ -62,7 +65,7 @@ package struct EnsembleSettings: Sendable {
     /// for ever. Key `electionPortBindRetry`, 30 (Apache: 3).
     package var addressTries = 30
     /// How long connecting to another server may take. Key `cnxTimeout`, 5000.
-    package var connectTimeoutMilliseconds = 5000
+    package var connectTimeoutMilliseconds = Int(defaults.connectTimeoutMilliseconds)
     /// How long the handshake of an election connection may take; `nil` for ``syncLimitTicks``. Key
     /// `quorumCnxnTimeoutMs`.
     package var handshakeTimeoutMilliseconds: Int?
@@ -74,34 +77,34 @@ package struct EnsembleSettings: Sendable {
     // MARK: Elections
 
     /// After how long a leader that hangs is replaced; 0 for ``syncLimitTicks``. Key `conclave.leaderTimeout`, 800.
-    package var leaderTimeoutMilliseconds = 800
+    package var leaderTimeoutMilliseconds = Int(defaults.leaderTimeoutMilliseconds)
     /// For how long a leader answers syncs without asking its followers; 0 for not at all. Key `conclave.leaseTime`, 20.
-    package var leaseMilliseconds = 20
+    package var leaseMilliseconds = Int(defaults.leaseMilliseconds)
     /// The wait before a vote is sent again, at first. Key `fastleader.minNotificationInterval`, 200.
-    package var minimumNotificationMilliseconds = 200
+    package var minimumNotificationMilliseconds = Int(defaults.electionMinimumMilliseconds)
     /// The longest such wait. Key `fastleader.maxNotificationInterval`, 60,000.
-    package var maximumNotificationMilliseconds = 60_000
+    package var maximumNotificationMilliseconds = Int(defaults.electionMaximumMilliseconds)
     /// How long a leader whose epoch is open waits although voters look for a leader; -1 for as long as
     /// ``initLimitTicks`` allows, as Apache's does by default. Key `leader.maxTimeToWaitForEpoch`, 1000.
-    package var epochWaitMilliseconds = Int(EnsembleOptions.defaultWaitForEpochMilliseconds)
+    package var epochWaitMilliseconds = Int(defaults.maximumWaitForEpochMilliseconds)
     /// Whether empty servers begin a history only when they have heard every voter. `CONCLAVE_MY_ID=ordinal` sets it.
     var beginsWithAllVoters = false
 
     // MARK: Catching up
 
     /// The wait before a learner dials its leader again. Key `leaderConnectDelayDuringRetryMs`, 100.
-    package var connectRetryMilliseconds = 100
+    package var connectRetryMilliseconds = Int(defaults.connectRetryMilliseconds)
     /// Committed transactions kept in memory for learners, at least 500. Key `commitLogCount`, 500.
-    package var committedLogCount = 500
+    package var committedLogCount = defaults.commitLogCount
     /// Logs are sent when they take no more than this share of a snapshot; 0 for always, below 0 for never. Key
     /// `snapshotSizeFactor`, 0.33.
-    package var snapshotSizeFactor = 0.33
+    package var snapshotSizeFactor = defaults.snapshotSizeFactor
     /// Whether learners always get a snapshot. Key `forceSnapshotSync`, `false`.
-    package var forcesSnapshots = false
+    package var forcesSnapshots = defaults.forceSnapshotSync
     /// Observers that may be sent a snapshot at one time. Key `leader.maxConcurrentSnapSyncs`, 10.
-    package var concurrentSnapshots = 10
+    package var concurrentSnapshots = defaults.concurrentSnapshotLimit
     /// Observers that may be sent missing transactions at one time. Key `leader.maxConcurrentDiffSyncs`, 100.
-    package var concurrentDifferences = 100
+    package var concurrentDifferences = defaults.concurrentDifferenceLimit
 
     // MARK: Origin
 

@@ -8,6 +8,8 @@ import ConclaveReplica
 /// default. Where the default differs from Apache's, the property says so. Sizes are in bytes and times in
 /// milliseconds, whatever unit the key has.
 public struct ServerConfiguration: Sendable {
+    private static let defaults = ServerOptions()
+
     // MARK: Places
 
     /// Where snapshots are kept. Key `dataDir`, required.
@@ -28,13 +30,13 @@ public struct ServerConfiguration: Sendable {
     // MARK: Time
 
     /// The unit of session expiry, in milliseconds, at least 1. Key `tickTime`, 3000.
-    public var tickTimeMilliseconds = 3000
+    public var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
     /// The shortest session time-out a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
     public var minimumSessionTimeoutMilliseconds: Int?
     /// The longest session time-out a client gets, in milliseconds; `nil` for 20 ticks. Key `maxSessionTimeout`.
     public var maximumSessionTimeoutMilliseconds: Int?
     /// How long a connection may stay without a session, in milliseconds. Key `nio.sessionlessCnxnTimeout`, 10,000.
-    public var sessionlessTimeoutMilliseconds = 10_000
+    public var sessionlessTimeoutMilliseconds = Int(defaults.sessionlessTimeoutMilliseconds)
 
     // MARK: Limits
 
@@ -43,7 +45,7 @@ public struct ServerConfiguration: Sendable {
     /// Connections in all; 0 for as many as there are file descriptors. Key `maxCnxns`, 0.
     public var maximumConnections = 0
     /// Sessions in all, those that are not connected at the moment included. Key `conclave.maxSessions`, 4,000,000.
-    public var maximumSessions = Limits.sessions.value
+    public var maximumSessions = defaults.sessionLimit
     /// Paths that one connection may watch; 0 for as many as ``maximumWatchBytesPerConnection`` allows. Key
     /// `conclave.maxWatchesPerConnection`, 0.
     public var maximumWatchesPerConnection = 0
@@ -56,17 +58,17 @@ public struct ServerConfiguration: Sendable {
     public var maximumMultiOperations = 0
     /// Bytes of events waiting for one connection that does not read; beyond it the connection is closed. Key
     /// `conclave.maxOutputBytesPerConnection`, 64 MiB.
-    public var maximumOutputBytesPerConnection = Limits.unreadBytes.value
+    public var maximumOutputBytesPerConnection = defaults.outputLimitBytes
     /// Requests under way in the whole server; while there are more, connections are not read. Key
     /// `globalOutstandingLimit`, 1000.
-    public var outstandingRequestLimit = 1000
+    public var outstandingRequestLimit = defaults.backPressure.outstandingLimit
     /// Requests under way above which nobody's are taken; 0 for no such rule. Key `request_throttle_max_requests`, 0.
-    package var requestsInProgress = 0
+    package var requestsInProgress = defaults.backPressure.requestsInProgress
     /// Milliseconds that a request may wait for that before it is refused; 0 for any time. Key `throttled_op_wait_time`, 0.
-    package var longestWaitMilliseconds = 0
+    package var longestWaitMilliseconds = Int(defaults.backPressure.longestWaitMilliseconds)
     /// Whether a connection ends whose request has waited longer for that than its session may be silent. Keys
     /// `request_stale_latency_check`, `false`, and `request_throttle_drop_stale`, `true`: it takes both.
-    package var checksLateRequests = false
+    package var checksLateRequests = defaults.backPressure.dropsLateRequests
     package var dropsLateRequests = true
     /// How many clients may connect within a while. Keys `connection_throttle_…`.
     package var connectionThrottle = ThrottleOptions()
@@ -91,7 +93,7 @@ public struct ServerConfiguration: Sendable {
     /// Key `txnLogSizeLimitInKb`, `nil`.
     public var logSizeLimitBytes: Int64?
     /// How many snapshots a purge keeps, at least 3. Key `autopurge.snapRetainCount`, 3.
-    public var retainedSnapshots = 3
+    public var retainedSnapshots = StorageRules().retainedSnapshots
     /// Seconds between two purges of old snapshots and logs; 0 for never. Key `autopurge.purgeInterval` (hours, or a
     /// number with `d`, `h`, `m` or `s`), 0.
     public var purgeIntervalSeconds = 0 { didSet { purgesAfterSnapshots = false } }
@@ -102,7 +104,7 @@ public struct ServerConfiguration: Sendable {
     /// With `no` a crash of the machine can lose acknowledged writes.
     public var forceSync = true
     /// The most requests that share one sync. Key `maxBatchSize`, 1000.
-    public var maximumBatchSize = 1000
+    public var maximumBatchSize = StorageRules().batchLimit
     /// Whether to replay logs although there is no snapshot. Key `snapshot.trust.empty`, `false`.
     public var trustsMissingSnapshot = false
     /// Whether missing directories are made. Key `datadir.autocreate`, `true`.
@@ -114,41 +116,41 @@ public struct ServerConfiguration: Sendable {
     public var createsDatabase = true
     /// What a server that stands alone makes of the key `reconfigEnabled`, `false`: which of its two codes refuses a change of
     /// the ensemble.
-    package var isReconfigurationEnabled = false
+    package var isReconfigurationEnabled = defaults.reconfigEnabled
     /// A sync that takes longer is reported; in milliseconds. Key `fsync.warningthresholdms`, 1000.
     public var slowSyncMilliseconds = 1000
     /// Whether a digest of the tree is kept in logs and snapshots and checked against. Key `digest.enabled`, `true`.
-    public var digestEnabled = true
+    public var digestEnabled = defaults.digestEnabled
 
     // MARK: Nodes
 
     /// Whether nodes with a time to live can be created. Key `extendedTypesEnabled`, `false`.
-    public var extendedTypesEnabled = false
+    public var extendedTypesEnabled = defaults.extendedTypes
     /// How often containers and nodes with a time to live are looked at, in milliseconds. Key
     /// `znode.container.checkIntervalMs`, 60,000.
-    public var containerCheckIntervalMilliseconds = 60_000
+    public var containerCheckIntervalMilliseconds = Int(defaults.containerCheckMilliseconds)
     /// The most such nodes removed in a minute. Key `znode.container.maxPerMinute`, 10,000.
-    public var containerMaximumPerMinute = 10_000
+    public var containerMaximumPerMinute = defaults.containerDeletesPerMinute
     /// When to delete a container that never had a child, in milliseconds after its creation; 0 for never. Key
     /// `znode.container.maxNeverUsedIntervalMs`, 0.
-    public var containerMaximumNeverUsedMilliseconds: Int64 = 0
+    public var containerMaximumNeverUsedMilliseconds: Int64 = defaults.containerNeverUsedMilliseconds
     /// Whether hard quotas are enforced. Key `enforceQuota`, `false`.
-    public var enforcesQuota = false
+    public var enforcesQuota = defaults.enforceQuota
 
     // MARK: Access
 
     /// Whether access control lists are ignored. Key `skipACL`, `no`.
-    public var skipsACL = false
+    public var skipsACL = defaults.skipACL
     /// Whether `exists` needs READ on a node that exists, and events are kept from those who may not read the node. Key
     /// `conclave.checkReadOnExistsAndEvents`, `true`: as Apache since 3.8.4 (ZOOKEEPER-2590, CVE-2024-23944); `false`
     /// is what 3.8.0 does.
-    public var checksReadOnExistsAndEvents = true
+    public var checksReadOnExistsAndEvents = defaults.existsRequiresRead
     /// Whether clients may authenticate with the scheme `digest`. Key `DigestAuthenticationProvider.enabled`, `true`.
-    public var digestAuthenticationEnabled = true
+    public var digestAuthenticationEnabled = defaults.digestAuthentication
     /// How the scheme `digest` makes an id of a name and a password. Key `DigestAuthenticationProvider.digestAlg`, `SHA1`.
     ///
     /// All servers of an ensemble need the same one. Lists made with another one let nobody in.
-    public var digestAlgorithm = DigestAlgorithm.sha1
+    public var digestAlgorithm = defaults.digestAlgorithm
     /// `user:base64(hash of user:password)` of somebody who may do everything. Key
     /// `DigestAuthenticationProvider.superDigest`, none.
     public var superDigest: String?

@@ -181,7 +181,6 @@ extension ServerConfiguration {
         options.maximumSessionTimeoutMilliseconds = Int64(sessionTimeoutMilliseconds.upperBound)
         options.sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: ensemble?.extraPacketBytes)
         options.backPressure.outstandingLimit = outstandingRequestLimit
-        options.turnNanoseconds = TurnBudget.defaultNanoseconds
         options.sessionLimit = maximumSessions
         options.backPressure.requestsInProgress = requestsInProgress
         options.backPressure.longestWaitMilliseconds = Int64(longestWaitMilliseconds)

@@ -25,6 +25,8 @@ struct LeaderHarness {
         lastZxid: Zxid = .zero, history: CommittedLog? = nil, change: (inout EnsembleOptions) -> Void = { _ in }
     ) throws {
         var options = EnsembleOptions(myID: server(me))
+        // The times in the conversations are written for this tick.
+        options.tickMilliseconds = 2_000
         change(&options)
         machine = LeaderMachine(
             options: options,

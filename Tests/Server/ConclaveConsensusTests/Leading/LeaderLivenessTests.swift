@@ -295,7 +295,7 @@ struct LeaderLivenessTests {
         "A learner that is still receiving a proposal has initLimit, or any time if nobody commits without it",
         arguments: [true, false])
     func receiving(isCommitted: Bool) throws {
-        var leader = try LeaderHarness(voters: [1, 2, 3]) { $0.leaderTimeoutMilliseconds = 800 }
+        var leader = try LeaderHarness(voters: [1, 2, 3])
         let links = [2, 3].map { (id: Int64) in
             let (link, info) = (
                 leader.connect(), LearnerInfo(serverID: server(id), configurationVersion: 0, leaseMilliseconds: 0)

@@ -68,7 +68,7 @@ final class OperatedServer {
         var (tree, server) = (TreeOptions(), ServerOptions())
         tree.digestEnabled = settings.planted != .servesWrongDigest
         (server.digestEnabled, server.tickMilliseconds) = (tree.digestEnabled, OperatorRun.tickMilliseconds)
-        server.serverID = UInt8(id.rawValue)
+        (server.serverID, server.turnNanoseconds) = (UInt8(id.rawValue), nil)
         var loader = TreeLoader(options: tree, keepingRecent: settings.commitLogCount + 1)
         var found = MemberData()
         switch manner {

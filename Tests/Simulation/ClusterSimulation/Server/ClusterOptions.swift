@@ -192,10 +192,8 @@ struct ClusterOptions: Sendable {
         // The bug: one limit is lower than the one before it.
         options.maximumPacketBytes = planted == .takesShorterPackets ? sizes.requestBytes : sizes.packetBytes
         options.tickMilliseconds = timing.tickMilliseconds
-        if id.rawValue != plainServer {
-            options.leaderTimeoutMilliseconds = leaderTimeoutMilliseconds
-            options.leaseMilliseconds = leaseMilliseconds
-        }
+        (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (leaderTimeoutMilliseconds, leaseMilliseconds)
+        if id.rawValue == plainServer { options.disableHeartbeatsAndLeases() }
         if triesLeases {
             (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (0, 100 + leaseMilliseconds / 2)
             if id.rawValue != servers - observers { options.syncLimit = 2 }

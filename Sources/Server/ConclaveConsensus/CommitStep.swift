@@ -1,6 +1,7 @@
-/// How much a leader or a learner commits before its caller has applied it and asks for more.
+/// Limits how many transactions a leader or learner commits before its caller has applied them and asks for more.
 ///
-/// A thousand writes may be committed at once, and each may have thousands of watchers: in one piece that would hold up heartbeats.
+/// A thousand writes may commit at once, each with thousands of watchers. Applying them all in one piece would delay
+/// heartbeats.
 package struct CommitStep: Sendable {
     private var left: Int
 
@@ -8,11 +9,12 @@ package struct CommitStep: Sendable {
 
     private init(left: Int) { self.left = left }
 
-    /// Some tens of milliseconds of work, if each of so many connections watches what is written.
+    /// Allows some tens of milliseconds of work, assuming that every connection watches the written nodes.
     package init(connections: Int) { left = max(1, 20_000 / (1 + connections / 16)) }
 
     var isUsedUp: Bool { left <= 0 }
 
-    /// Counts a transaction; a long one may be a multi of many.
+    /// Charges one transaction to the step. A long transaction costs more, because it may be a multi with many
+    /// operations.
     mutating func count(bytes: Int) { left -= 1 + bytes / 128 }
 }

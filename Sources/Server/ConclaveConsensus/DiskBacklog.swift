@@ -1,9 +1,9 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a server has ordered to be logged and its disk has not synced yet, in any role.
+/// Tracks the transactions that a server has queued for its log and that the disk has not synced yet.
 ///
-/// A disk may stall for as long as it likes: this says how much memory that takes, and since when it lasts.
+/// A disk can stall indefinitely. The backlog tells how much memory the stall costs and how long it has lasted.
 package struct DiskBacklog: Sendable {
     private struct Entry: Sendable {
         let zxid: Zxid
@@ -12,12 +12,12 @@ package struct DiskBacklog: Sendable {
     }
 
     private var entries = RingBuffer<Entry>()
-    /// What all of it takes in memory, about.
+    /// The approximate memory use of all unsynced transactions.
     package private(set) var bytes = 0
 
     package init() {}
 
-    /// Since when the oldest transaction waits for the disk; `nil` if none does.
+    /// When the oldest unsynced transaction was queued; `nil` if the backlog is empty.
     package var waitsSince: Instant? { entries.first?.ordered }
 
     package mutating func append(_ proposal: Proposal, now: Instant) {
@@ -26,12 +26,13 @@ package struct DiskBacklog: Sendable {
         bytes += entry.bytes
     }
 
-    /// Everything up to a transaction has been synced.
+    /// Removes the transactions up to `zxid`, which the disk has synced.
     package mutating func synced(through zxid: Zxid) {
         while let entry = entries.popFirst(where: { $0.zxid <= zxid }) { bytes -= entry.bytes }
     }
 
-    /// What a transaction takes while it waits: its bytes, its parts, and its places in the queues of machine and storage.
+    /// Estimates the memory of a waiting transaction, including its entries in the queues of the machine and of
+    /// storage.
     package static func memoryBytes(of proposal: Proposal) -> Int { 2 * proposal.byteCount + overheadBytes }
 
     package static let overheadBytes = 1_024

@@ -1,29 +1,29 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The ports at which servers find each other.
+/// The ports on which servers connect to each other.
 package enum PeerPort: Equatable, Sendable {
-    /// Votes.
+    /// The port on which servers exchange votes.
     case election
-    /// A leader and its learners.
+    /// The port on which a leader serves its learners.
     case quorum
-    /// A follower and observers that learn from it.
+    /// The port on which a follower serves observers.
     case observers
 }
 
-/// What is wanted of the connections between servers, in order.
+/// An action on the connections between servers. The driver performs actions in order.
 package enum LinkAction: Equatable, Sendable {
-    /// Connect to a server's port, at the first of these addresses that answers; none leads nowhere. Names are resolved anew each
-    /// time. There is exactly one answer, unless the server ends.
+    /// Connect to the first of these addresses that answers, resolving host names each time. An empty list fails. The
+    /// driver reports exactly one result, unless this server shuts down.
     case dial(PeerPort, ServerID, [PeerAddress])
-    /// Bytes that go out behind everything sent before.
+    /// Send bytes, after everything sent before.
     case send(LinkID, [UInt8])
-    /// The same for bytes that nobody waits for: they may be held back for some milliseconds, to go out with what follows.
+    /// Like `send`, but the bytes are not urgent and may be delayed by some milliseconds for batching.
     case sendLater(LinkID, [UInt8])
-    /// A part of a snapshot, which is no packet.
+    /// Send raw snapshot bytes, which are not framed as a packet.
     case stream(LinkID, [UInt8])
-    /// Close the connection once what was sent before is out; the text says why.
+    /// Close the connection after flushing its output. The text gives the reason.
     case close(LinkID, String)
-    /// Read nothing from it, so that what comes waits with the system and with whoever sends it, or go on.
+    /// Pause (`false`) or resume (`true`) reading. While reading is paused, data wait in the kernel and at the sender.
     case setReading(LinkID, Bool)
 }

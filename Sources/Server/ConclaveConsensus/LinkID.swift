@@ -1,4 +1,4 @@
-/// One connection between two servers; never used again for another.
+/// Identifies one connection between two servers. Ids are never reused.
 package struct LinkID: RawRepresentable, Hashable, Sendable {
     package let rawValue: UInt64
 

@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// When to log a fault of a peer that repeats with every try: once, then after a minute, then ever more seldom, down to once an hour.
+/// Rate-limits the logging of a peer's recurring fault. The fault is logged once, again after a minute, and then at
+/// growing intervals of up to an hour.
 package struct PeerComplaints<Peer: Equatable & Sendable>: Sendable {
     private struct Entry: Sendable {
         let peer: Peer
         let reason: String
         var nextNote: Instant
         var lastSeen: Instant
-        /// 0 until it has been logged.
+        /// The current interval between log lines; 0 until the fault has been logged.
         var gapMilliseconds: Int64 = 0
     }
 
-    /// Beyond so many the oldest is forgotten.
+    /// The limit on tracked faults, beyond which the oldest is evicted.
     private static var entryLimit: Int { 256 }
     private static var firstGapMilliseconds: Int64 { 60_000 }
     private static var longestGapMilliseconds: Int64 { 3_600_000 }
@@ -23,7 +24,7 @@ package struct PeerComplaints<Peer: Equatable & Sendable>: Sendable {
     /// - Parameter graceMilliseconds: for how long the fault must have lasted before it is logged for the first time.
     /// - Returns: whether it is to be logged now.
     package mutating func occurred(_ peer: Peer, _ reason: String, graceMilliseconds: Int64 = 0, now: Instant) -> Bool {
-        // One that has stayed away for long is a new one.
+        // A fault that has not occurred for two minutes counts as new when it returns.
         entries.removeAll { now.milliseconds(since: $0.lastSeen) > 2 * Self.firstGapMilliseconds }
         if !entries.contains(where: { $0.peer == peer && $0.reason == reason }) {
             if entries.count == Self.entryLimit { entries.removeFirst() }
@@ -40,7 +41,7 @@ package struct PeerComplaints<Peer: Equatable & Sendable>: Sendable {
 
     package func concern(_ peer: Peer) -> Bool { entries.contains { $0.peer == peer } }
 
-    /// - Returns: whether a fault of the peer has been logged.
+    /// Forgets a peer's faults, and returns whether any of them had been logged.
     package mutating func ended(_ peer: Peer) -> Bool {
         defer { entries.removeAll { $0.peer == peer } }
         return entries.contains { $0.peer == peer && $0.gapMilliseconds > 0 }

@@ -1,15 +1,16 @@
 import ConclaveCore
 
-/// Flow control between a leader and its learners: how many bytes of writes may be on their way.
+/// Flow control between a leader and its learners, which limits the bytes of writes in flight.
 ///
-/// Heartbeats and answers about sessions take the same connection and cannot overtake them. So no more is sent than has lately
-/// arrived within about half a second. On a fast link the window doubles with each round trip, as in TCP's slow start.
+/// Heartbeats and session replies share the connection and cannot overtake writes. So the window is the amount that was
+/// delivered in about the last half second. On a fast link it doubles with each round trip, as in TCP's slow start.
 ///
-/// - Source: Cardwell et al.: BBR, Congestion-Based Congestion Control (2016), for a window that follows the delivery rate.
+/// - Source: Cardwell et al.: BBR, Congestion-Based Congestion Control (2016), for a window that follows the delivery
+///   rate.
 package struct SendWindow: Sendable {
     private let leastBytes: Int
     private var usedBytes = 0
-    /// What has arrived in the last period and in this one.
+    /// The bytes delivered in the previous period and in the current one.
     private var arrivedBytes = (before: 0, now: 0)
     private var periodEnd = Instant.start
     private var periodMilliseconds = SendWindow.shortestPeriodMilliseconds
@@ -18,12 +19,13 @@ package struct SendWindow: Sendable {
 
     package init(leastBytes: Int) { self.leastBytes = leastBytes }
 
-    /// A period must hold two round trips, or the window of a distant link would never grow.
+    /// Lengthens the measuring period to cover two round trips. Otherwise the window of a high-latency link would never
+    /// grow.
     package mutating func setRoundTrip(milliseconds: Int64) {
         periodMilliseconds = Self.shortestPeriodMilliseconds + 2 * milliseconds
     }
 
-    /// Counts a write as sent if it fits. One that is alone always does.
+    /// Counts a write as in flight if it fits into the window. A write always fits if no other is in flight.
     package mutating func admits(_ bytes: Int, now: Instant) -> Bool {
         if usedBytes > 0, usedBytes + bytes > leastBytes {
             advance(to: now)

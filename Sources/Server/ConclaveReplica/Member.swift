@@ -4,15 +4,18 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// The parts of a server that outlast its roles, and the rules that join them. A role works on it.
+/// The state of a server that survives changes of role, and the operations that span several of its parts. The leader
+/// and learner roles receive it as an `inout` argument.
 struct Member: Sendable {
-    /// A server that has found a wrong digest at its start lets others lead that start with it.
+    /// How long a server that found a digest mismatch at startup avoids being a candidate, so that servers starting
+    /// with it can lead.
     private static let doubtMilliseconds: Int64 = 2_000
-    /// A client with the default session gives up a connection attempt a little later than this.
+    /// The longest time that a connecting client is kept waiting for a leader. With the default session timeout, a
+    /// client gives up slightly later.
     private static let longestClientWaitMilliseconds: Int64 = 3_000
 
     let options: EnsembleOptions
-    /// When the event happened that is being dealt with.
+    /// The time of the event that is being handled.
     private(set) var moment: Moment
     /// Equal to `moment.now`. It is stored because a debug build copies the whole member to call a getter.
     private(set) var now: Instant
@@ -58,8 +61,11 @@ struct Member: Sendable {
         actions.append(.link(.close(link, reason)))
     }
 
-    /// How many heartbeats more than usual may stay away: timeouts follow the link and the work. The end of a session is one step,
-    /// however many nodes it owns; if leaders lost their office over it, none would finish it.
+    /// Returns how many extra heartbeats may be missed, to allow for the round-trip time, earlier failures and
+    /// ephemeral nodes.
+    ///
+    /// Closing a session deletes all of its ephemeral nodes in one step. If a large session close caused an election,
+    /// no leader would ever finish it.
     func extraBeats(roundTripMilliseconds: Int64) -> Int {
         let beat = max(1, options.beatMilliseconds)
         return server.tree.ephemeralCount / 10_000 + Int((roundTripMilliseconds + beat / 2) / beat)
@@ -68,7 +74,8 @@ struct Member: Sendable {
 
     // MARK: Serving
 
-    /// - Parameter epoch: everything in front of it is here, so clients who have seen its begin elsewhere can be served.
+    /// - Parameter epoch: the leader's epoch; `nil` in read-only mode. The tree advances to the epoch's first zxid, so
+    ///   that clients that have seen that zxid elsewhere can connect.
     mutating func serve(as role: ServingRole, in epoch: Int64?, leaderConfirmsSessions: Bool = false) {
         if let epoch {
             candidacy.served()
@@ -85,12 +92,12 @@ struct Member: Sendable {
         }
     }
 
-    /// Lets clients that ask for it read without a leader. They see what this server has applied; others may have gone on since. They
-    /// take that along as their last zxid, so no server that is behind takes them.
+    /// Starts read-only mode, in which clients that allow it read this server's possibly stale tree without a leader.
+    /// They remember its zxid, so a server that is further behind will not accept them.
     ///
     /// Source: ClientProtocol.md, section 12.
     mutating func serveReadOnly() {
-        // Whoever has decided serves everything soon.
+        // If the election is already decided, the server will soon serve normally.
         guard candidacy.decision == nil, !isHealing, !lineage.isWrong, lineage.alarm.rival == nil, !lineage.isSuperseded
         else { return }
         serve(as: .readOnly, in: nil)
@@ -98,7 +105,7 @@ struct Member: Sendable {
         actions.append(.roleChanged(.readOnly))
     }
 
-    /// As long as the clients of this moment allow.
+    /// How much may be committed in one step, given the current number of client connections.
     var commitStep: CommitStep {
         // The getter is mutating only so that a debug build does not copy the whole member at every step.
         mutating get {
@@ -109,10 +116,11 @@ struct Member: Sendable {
 
     // MARK: Log and disk
 
-    /// Transactions that wait for the disk are in memory. Past the limit a leader proposes nothing, and a learner reads nothing.
+    /// Whether the unsynced transactions are below their memory limit. Above it, a leader stops proposing and a learner
+    /// stops reading.
     var diskTakesMore: Bool { storage.backlog.bytes < options.diskBacklogBytes }
 
-    /// Nothing is on its way to the disk.
+    /// Whether no transaction, snapshot or other storage work is pending.
     var isAtRest: Bool {
         storage.isAtRest && !snapshots.isRunning && !snapshots.replacesHistory && !server.pipeline.hasProposals
     }
@@ -123,14 +131,14 @@ struct Member: Sendable {
         storage.append(proposal, now: now)
     }
 
-    /// Applies what is committed.
+    /// Marks the transactions up to `zxid` as committed, and applies them to the tree.
     mutating func commit(through zxid: Zxid, each: (Proposal) -> Void = { _ in }) {
         log.commit(through: zxid, each: each)
         server.committed(through: log.committedThrough, at: moment)
     }
 
-    /// The history is a leader's, or this server's as a leader.
-    /// - Parameter trail: what this server will store when it begins to serve in the epoch.
+    /// Stores the current epoch, now that this server has the history of that epoch's leader.
+    /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
     mutating func adoptEpoch(_ epoch: Int64, trail: EpochTrail?) {
         noteCompany(in: epoch)
         storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(lineage.changedRecord)))
@@ -139,10 +147,11 @@ struct Member: Sendable {
         server.handshake.expectLeader(withinMilliseconds: wait, now: now)
     }
 
-    /// Memory that is ahead of the disk belongs to a history that the disk is yet to get.
+    /// Whether the tree belongs to the history on disk. It does not while a reload or a replacement of that history is
+    /// pending.
     private var isTreeOnDisk: Bool { !log.mustReload && !storage.changesHistory }
 
-    /// When a snapshot that waits is to begin.
+    /// When a postponed snapshot should begin.
     var snapshotDeadline: Instant {
         if snapshots.isRunning { return .distantFuture }
         if snapshots.replacesHistory { return snapshots.notBefore }
@@ -150,7 +159,7 @@ struct Member: Sendable {
         return snapshots.notBefore
     }
 
-    /// Begins a snapshot if somebody needs one, or goes on with the one that is being made.
+    /// Begins a snapshot if the disk or a learner needs one, or continues the snapshot in progress.
     mutating func makeSnapshot(isLeading: Bool) -> Snapshotter.Progress? {
         if snapshots.isRunning {
             return server.withTree { snapshots.advance(&$0, log, keeping: lineage.keeping, &storage, &actions) }
@@ -159,19 +168,21 @@ struct Member: Sendable {
             guard now >= snapshots.notBefore else { return nil }
         } else {
             let isWanted = storage.isStopping ? isAtRest && snapshots.isWorthItAtTheEnd : snapshots.isWanted(now: now)
-            // The logs show what is wrong with a tree, and a snapshot would hide it.
+            // Avoid a snapshot of a corrupt tree. Replaying the logs would reveal the corruption, and a snapshot would
+            // hide it.
             guard isWanted, isTreeOnDisk, isLeading || !lineage.isWrong else { return nil }
             if storage.isStopping { actions.log(.info, "writing a snapshot before shutdown, for a quick restart") }
         }
         return server.withTree { snapshots.begin(&$0, &storage) }
     }
 
-    /// - Returns: whether the tree now stands on disk in place of the history.
+    /// Handles storage's report on a snapshot. Returns whether the snapshot has now replaced the history on disk.
     mutating func stored(_ report: SnapshotReport, serial: Int) -> Bool {
         server.withTree { snapshots.stored(report, serial: serial, now: moment.now, &$0, &storage, &actions) }
     }
 
-    /// The restored state gets a zxid above both histories, so fencing tokens keep growing and no client is ahead of it.
+    /// Takes the next step in restoring a backup. The restored tree gets a zxid above both the backup's and the old
+    /// history's, so that fencing tokens keep growing and no client is ahead of it.
     mutating func advance(_ restoration: inout Restoration) {
         switch restoration {
         case .draining(var tree):
@@ -211,7 +222,7 @@ struct Member: Sendable {
 
     var digest: Int64? { server.tree.options.digestEnabled ? server.tree.digest : nil }
 
-    /// Changes the record. It is on the disk before whatever storage is asked for next.
+    /// Changes the history record and queues its write, which completes before any storage step that is queued later.
     mutating func updateLineage(_ change: (inout Lineage) -> Void = { _ in }) {
         guard let greeting = elector.greeting, !storage.isStopping else { return }
         lineage.greeted(with: greeting)
@@ -221,19 +232,21 @@ struct Member: Sendable {
         if let record = lineage.takeUnsaved() { storage.add(.saveHistory(record)) }
     }
 
-    /// To be called before other voters can acknowledge something, and when none is left that could.
-    /// - Parameter epoch: one that is about to be the current one.
+    /// Records on disk whether this server is the only voter. Call it before other voters can acknowledge a write, and
+    /// when the last of them has left.
+    /// - Parameter epoch: an epoch that is about to become the current one.
     mutating func noteCompany(in epoch: Int64? = nil) {
         let aloneIn = membership.otherVoters.isEmpty ? epoch ?? max(log.currentEpoch, log.acceptedEpoch) : nil
         updateLineage { $0.votes(aloneIn: aloneIn) }
     }
 
-    /// For a leader, or a follower that serves observers.
+    /// Creates the state with which a leader, or a follower that serves observers, handles history ids; `nil` if ids
+    /// are not used.
     mutating func makeNaming() -> HistoryNaming? {
         guard elector.greeting != nil else { return nil }
         var naming = lineage.naming(digest: digest)
-        // A voter with the same last transaction has the same history. If a quorum has lost the id, it gets that voter's
-        // id back, even if the voter's ACKEPOCH comes too late.
+        // A voter with the same last transaction has the same history. If a quorum has lost the id, it gets that
+        // voter's id back, even if the voter's ACKEPOCH comes too late.
         let (last, greetings) = (log.lastWrite, membership.otherVoters.compactMap(elector.greeting(of:)))
         if last.time != nil, let id = greetings.first(where: { $0.id != nil && $0.lastWrite == last })?.id {
             naming.spare = id
@@ -241,7 +254,7 @@ struct Member: Sendable {
         return naming
     }
 
-    /// Remembers how far the history is committed, on the disk now and then.
+    /// Records the committed zxid in memory, and periodically on disk.
     mutating func noteCommitted(onDisk: Bool = true) {
         if server.role.hasQuorum { lineage.served(through: log.committedThrough) }
         guard onDisk, !storage.isClosed, let zxid = lineage.takeNote(isLast: storage.isStopping, now: now) else {
@@ -250,9 +263,9 @@ struct Member: Sendable {
         storage.request(.noteCommitted(zxid))
     }
 
-    /// A wrong digest is corruption: the server takes the tree of the next leader. It has forgotten nothing, so it votes, but for
-    /// others as long as they can be expected to lead.
-    /// - Returns: why the role ends; `nil` if there is nobody to learn from.
+    /// Marks the tree as corrupt after a digest mismatch, so that the next leader's snapshot replaces it. The log is
+    /// intact, so the server still votes, but for a while only for other candidates.
+    /// - Returns: the reason to end the role; `nil` if there is no other voter to copy from.
     mutating func distrustTree() -> String? {
         guard !membership.otherVoters.isEmpty else { return nil }
         lineage.isWrong = true
@@ -261,7 +274,7 @@ struct Member: Sendable {
         return "serves no longer: digest mismatch in its tree"
     }
 
-    /// Whether a server of another history keeps this one from a leader.
+    /// Whether `other`, a server with a different history id, is a voter while this server has no quorum.
     func isHindered(by other: ServerID) -> Bool { !server.role.hasQuorum && membership.otherVoters.contains(other) }
 
     /// - Returns: whether the other history has replaced this server's, so that it must stop serving.
@@ -279,10 +292,10 @@ struct Member: Sendable {
 
     // MARK: The state of the data on disk
 
-    /// Whether this server has no vote, because it may have lost what it has acknowledged.
+    /// Whether this server may not vote, because it may have lost transactions that it acknowledged.
     var isHealing: Bool { elector.machine.hasForgotten }
 
-    /// Takes what storage has found out about its files.
+    /// Initialises the history id and the election from what recovery found on disk.
     mutating func assess(_ data: MemberData) {
         lineage = Lineage(data, last: log.lastLogged, others: membership.otherVoters)
         elector.greeting = lineage.greeting
@@ -298,7 +311,8 @@ struct Member: Sendable {
         }
     }
 
-    /// The disk must know that it is not whole before it holds a promise again.
+    /// Stores a promised epoch. A healing server first marks its data as incomplete, so that after a restart it does
+    /// not take them for intact.
     mutating func promise(_ epoch: Int64) {
         if isHealing, soundness != .fetching { storage.add(.beginHealing) }
         storage.add(.saveAcceptedEpoch(epoch))

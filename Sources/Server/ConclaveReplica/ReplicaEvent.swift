@@ -3,28 +3,29 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveTree
 
-/// What happened around a ``ReplicaMachine``, besides bytes, which are borrowed, and what concerns clients.
+/// An input to ``ReplicaMachine``. Received bytes, which are borrowed, and client events have separate entry points.
 package enum ReplicaEvent: Sendable {
-    /// The first event.
+    /// Starts the server. This must be the first event.
     case start
-    /// Time has passed. Wanted at ``ReplicaMachine/nextDeadline`` at the latest.
+    /// Time has passed. The driver must send this no later than ``ReplicaMachine/nextDeadline``.
     case tick
-    /// The server is to end in an orderly way: no more clients, no more promises. ``StorageRequest/close`` is the last that it asks for.
+    /// Begins an orderly shutdown, after which the server takes no new role. Its last storage request is
+    /// ``StorageRequest/close``.
     case stop
-    /// Clients have caused something, which is to go on its way.
+    /// Processes the work that client input has queued, such as writes to propose or forward.
     case turn
-    /// An operator asks for one.
+    /// An operator has requested a snapshot.
     case snapshotWanted
 
     /// Another server has connected.
     case accepted(LinkID, PeerPort)
     /// A ``LinkAction/dial(_:_:_:)`` has led to a connection.
     case dialled(PeerPort, ServerID, LinkID)
-    /// It has not; the reason is for the operator.
+    /// A dial has failed. The reason is meant for the log.
     case dialFailed(PeerPort, ServerID, reason: String)
-    /// The connection has ended, whoever ended it.
+    /// Either side has closed the connection.
     case closed(LinkID, PeerPort)
-    /// Everything that was sent on the connection has left.
+    /// The connection's output buffer has drained.
     case drained(LinkID, PeerPort)
 
     case stored(StorageReport)
@@ -32,39 +33,40 @@ package enum ReplicaEvent: Sendable {
 
 /// What happened to a client's connection.
 package enum ConnectionEvent: Sendable {
-    /// It has just been opened and uses TLS, with the id of the client's verified certificate if that has shown one.
+    /// The new connection uses TLS. `subject` identifies the client's verified certificate, if it presented one.
     case secured(subject: String?)
-    /// The client has closed it before its first bytes are read: it has waited in vain while this server hung.
+    /// The client closed the connection before its first bytes were read, because it gave up while this server was
+    /// stalled.
     case abandoned
-    /// Its output has been sent on.
+    /// The connection's output buffer has drained.
     case drained
-    /// The answer to a ``ServerAction/command(_:_:)``, which ends it.
+    /// The reply to a four-letter word from ``ServerAction/command(_:_:)``. The connection closes after it.
     case answered(String)
     /// The answer to a ``ServerAction/judgeKerberos(_:_:)``.
     case judged(KerberosStep)
-    /// Its identity counts no longer, for this reason.
+    /// The client's identity has been revoked for the given reason.
     case revoked(String)
-    /// It is gone, whoever ended it. Its session lives on until it expires.
+    /// Either side has closed the connection. Its session lives on until it expires.
     case closed
 }
 
-/// What concerns clients, and no single connection that the machine knows.
+/// An event about clients that is not tied to one of the machine's connections.
 package enum ServiceEvent: Sendable {
-    /// Other users and passwords. The connections of users who are gone end.
+    /// The users and passwords have been reloaded. The connections of removed users are closed.
     case loginsChanged([Login])
-    /// Somebody has proven these identities, its address first.
+    /// A caller has authenticated on a port. Its first identity is its IP address.
     case admitted([Identity], at: AccessPort)
     case refused(AccessRefusal)
-    /// So many have found no place.
+    /// The driver has rejected this many connections because of a connection limit.
     case connectionsRejected(Int)
     /// A client has connected without TLS.
     case openedPlain(isLocal: Bool)
     case resetServerStatistics, resetConnectionStatistics
 }
 
-/// A backup on its way to replace the tree of a standalone server.
+/// The progress of restoring a backup into a running standalone server.
 package enum Restoration: Sendable {
-    /// Clients are turned away, and the disk finishes what it has been given.
+    /// The server rejects clients and waits for pending disk work to finish.
     case draining(DataTree)
     /// The tree is written as the newest snapshot. A crash before that is over leaves the old history.
     case writing

@@ -4,18 +4,20 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// One server as one machine: clients, election, leading and following, and what its disk is to do.
+/// The state machine of a whole server: clients, elections, leading, following and the scheduling of storage.
 ///
-/// Events go in, one ``ReplicaOutput`` comes out. Whoever drives it has sockets, a disk and clocks: the server's driver and the
-/// simulator do the same.
+/// It takes events and produces a ``ReplicaOutput``. Its driver, either the real server or the simulator, owns the
+/// sockets, the disk and the clocks.
 ///
-/// A server's vote is the end of its log; before it takes a role, everything logged is synced and applied. While it has one, it applies
-/// and shows what is committed. Two things wait for the own disk: acknowledgements, and snapshots, which must not be ahead of the log.
+/// A server votes with the last zxid in its log, and syncs and applies the whole log before it takes a role. In a role,
+/// it applies committed transactions without waiting for the local disk. Only acknowledgements and snapshots, which
+/// must not be ahead of the log, wait for that disk.
 package struct ReplicaMachine: Sendable {
     /// See ``ReplicaRole``.
     package enum Phase: Equatable, Sendable { case alone, settling, looking, leading, learning, stopped }
 
-    /// A container's CPU limit or a busy machine holds a process up for about this long.
+    /// A shorter leader timeout causes a warning, because a container's CPU limit or a busy machine can pause a process
+    /// for this long.
     private static let shortestTimeoutMilliseconds: Int64 = 200
     private static let leastReadOnlyWaitMilliseconds: Int64 = 2000
 
@@ -23,7 +25,7 @@ package struct ReplicaMachine: Sendable {
     private(set) var role = ReplicaRole.settling
     private var healing = Healing()
 
-    /// Takes over what recovery has found.
+    /// Creates a member of an ensemble from the state that recovery has read from disk.
     ///
     /// - Parameters:
     ///   - hasDatabase: whether there is a tree, if only an empty one. See also ``assess(_:)``.
@@ -43,7 +45,7 @@ package struct ReplicaMachine: Sendable {
         member = Member(options, membership, role: role, server, log, rules, replayed: replayed, now: now)
     }
 
-    /// A standalone server: an ensemble of one, whose own receipt commits.
+    /// Creates a standalone server, which commits a write as soon as its own disk has synced it.
     package init(alone server: ServerMachine, rules: StorageRules = StorageRules(), replayed: Int = 0, now: Instant) {
         var options = EnsembleOptions(myID: ServerID(rawValue: 1))
         options.disableHeartbeatsAndLeases()
@@ -53,20 +55,22 @@ package struct ReplicaMachine: Sendable {
         role = .standalone
     }
 
-    /// Takes what storage has found out about its files. Before ``ReplicaEvent/start``.
+    /// Reports whether recovery found the files intact, and which history they hold. Call it before
+    /// ``ReplicaEvent/start``.
     package mutating func assess(_ data: MemberData) {
         member.assess(data)
         healing.assess(data, &member)
     }
 
-    /// An empty server waits for every voter before it begins a history. Before ``ReplicaEvent/start``.
+    /// Makes an empty server wait for every voter before it bootstraps an ensemble. Call it before
+    /// ``ReplicaEvent/start``.
     package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
 
-    // MARK: In: clients and operators. What they cause goes on with the next ``ReplicaEvent/turn``.
+    // MARK: Input from clients and operators, whose writes proceed at the next ``ReplicaEvent/turn``
 
     /// - Parameters:
-    ///   - peer: address and port as text.
-    ///   - identities: of a client that has proven them at another port.
+    ///   - peer: the client's address and port.
+    ///   - identities: the identities that the client has already proven on another port.
     package mutating func connectionOpened(
         peer: String, peerAddress: String, identities: [Identity]? = nil, at moment: Moment
     ) -> ConnectionID {
@@ -96,7 +100,7 @@ package struct ReplicaMachine: Sendable {
         if !member.storage.isStopping { member.advance(&restoration) }
     }
 
-    // MARK: In: servers, storage, time
+    // MARK: Input from other servers, storage and the clock
 
     package mutating func handle(_ event: ReplicaEvent, at moment: Moment) {
         member.advance(to: moment)
@@ -126,7 +130,7 @@ package struct ReplicaMachine: Sendable {
         turn()
     }
 
-    /// Bytes on a connection to another server.
+    /// Handles bytes from another server.
     package mutating func received(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort, at moment: Moment) {
         member.advance(to: moment)
         let now = member.now
@@ -141,7 +145,7 @@ package struct ReplicaMachine: Sendable {
         turn()
     }
 
-    /// To be called before a tick, where the system tells for how long the thread has waited for a processor.
+    /// Samples how long the thread has waited for a processor. Call it before a tick on systems that report this time.
     package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
         member.health.processor.sample(everyMilliseconds: member.options.beatMilliseconds, now: now, waitedMilliseconds)
     }
@@ -156,10 +160,10 @@ package struct ReplicaMachine: Sendable {
         role.asLearner { $0.machine.synced(receipt, now: now) }
     }
 
-    // MARK: Out
+    // MARK: Output
 
-    /// Appends what is to be done.
-    /// - Parameter endsTurn: whether storage is given its work: the transactions that have come by then go with one sync.
+    /// Moves the pending actions into `output`.
+    /// - Parameter endsTurn: whether to dispatch storage work too. All transactions queued by then share one sync.
     package mutating func takeOutput(into output: inout ReplicaOutput, endsTurn: Bool) {
         if endsTurn {
             dispatchStorage()
@@ -169,13 +173,14 @@ package struct ReplicaMachine: Sendable {
         member.server.takeOutput(into: &output)
     }
 
-    /// Lends the replies and events that wait for a client, if there are any.
-    /// - Parameter send: may keep the bytes instead of copying them if it is told so: they are many.
+    /// Passes a client's pending replies and events to `send`, if there are any.
+    /// - Parameter send: receives the bytes. `mayKeep` is true for a large buffer, which it may retain instead of
+    ///   copying.
     package mutating func flush(_ id: ConnectionID, _ send: (_ bytes: [UInt8], _ mayKeep: Bool) -> Void) {
         member.server.flush(id, send)
     }
 
-    /// When ``ReplicaEvent/tick`` is wanted.
+    /// When ``ReplicaEvent/tick`` is due next.
     package var nextDeadline: Instant {
         var deadline = min(member.server.nextDeadline, min(member.snapshotDeadline, member.storage.nextDeadline))
         deadline = min(deadline, min(member.elector.nextDeadline, member.candidacy.nextDeadline(now: member.now)))
@@ -195,7 +200,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func turn() {
         while step() {}
         var mayPurge = member.storage.isPurgeDue && !member.isHealing
-        // Snapshots may follow each other within a second, and a learner take longer than that.
+        // Do not purge logs while a learner catches up, which may take longer than the interval between snapshots.
         if mayPurge, member.storage.rules.purgesAfterSnapshots {
             role.withLearners { mayPurge = !$0.machine.isCatchingSomebodyUp }
         }
@@ -203,8 +208,8 @@ package struct ReplicaMachine: Sendable {
         role.asLearner { $0.applyBackPressure(&member) }
     }
 
-    /// Hands on what one part has for another.
-    /// - Returns: whether there was something.
+    /// Passes pending work between the election, the current role and storage.
+    /// - Returns: whether there was any work.
     private mutating func step() -> Bool {
         if case .standalone = role {
             guard member.server.pipeline.hasProposals, member.diskTakesMore else {
@@ -215,7 +220,7 @@ package struct ReplicaMachine: Sendable {
         }
         let elected = member.elector.takeActions()
         for action in elected { perform(action) }
-        // Whom this server has met is on the disk before it takes a role.
+        // Store which peers this server has been in contact with, before it takes a role.
         if !elected.isEmpty { member.updateLineage() }
         if member.server.takeDigestMismatch() {
             leave(role.phase == .leading ? member.distrustTree() : role.asLearner { $0.distrustTree(&member) })
@@ -319,7 +324,7 @@ package struct ReplicaMachine: Sendable {
         return true
     }
 
-    /// When everything that was accepted is on the disk.
+    /// Closes storage during shutdown, once all accepted writes are on disk.
     private mutating func closeStorage() -> Bool {
         guard member.storage.isStopping, !member.storage.isClosed, member.isAtRest else { return false }
         member.storage.close()
@@ -345,7 +350,8 @@ package struct ReplicaMachine: Sendable {
             healing.savedEpoch(&member)
             if member.isHealing {
                 healing.healed("has recovered its data", &member)
-                // The leader was lost meanwhile, and the election has begun without this server's vote.
+                // If the leader was lost meanwhile, the election began while this server could not vote. Restart it
+                // with a real vote.
                 if role.phase == .looking, member.candidacy.decision == nil { look() }
             }
             role.asLeader { $0.hub.machine.savedCurrentEpoch(now: now) }
@@ -397,7 +403,8 @@ package struct ReplicaMachine: Sendable {
         if role.phase != .alone { endRole(for: .stopped) }
     }
 
-    /// Leaves the role if there is a reason; a new election begins as soon as storage rests.
+    /// Ends the role unless `reason` is `nil`. A new election begins once storage has finished any change to the
+    /// history.
     private mutating func leave(_ reason: String?) {
         guard let reason else { return }
         member.actions.log(.warning, reason, .roleLost)
@@ -415,14 +422,16 @@ package struct ReplicaMachine: Sendable {
         if learner?.hasNotReachedLeader == false { healing.lostLeader(&member) }
         member.candidacy.ended(
             following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
-        // The next leader is usually found sooner than a client that is turned away finds it.
+        // Let new clients wait briefly, because the election usually ends sooner than a rejected client would find a
+        // server.
         member.server.stopServing(
             at: member.moment, expectingLeaderWithin: isStopping ? 0 : 2 * member.options.beatMilliseconds)
         member.server.dropInFlight(after: member.log.lastLogged)
         member.actions.append(.roleChanged(.none))
     }
 
-    /// The step of a server without a role.
+    /// Advances a server that has no role, by starting an election or taking the elected role. Returns whether anything
+    /// happened.
     private mutating func seekRole() -> Bool {
         if role.phase == .settling, !member.storage.changesHistory {
             settle()
@@ -447,8 +456,8 @@ package struct ReplicaMachine: Sendable {
         return true
     }
 
-    /// Looks for a leader, if the history stands; or takes the one that is known. To lead takes the promises of a quorum, whoever
-    /// says so: a wrong word costs time and nothing else.
+    /// Reloads the tree if needed. Otherwise accepts a designated leader or starts an election. A wrong designation
+    /// only costs time, because every leader still needs a quorum's promises.
     private mutating func settle() {
         if member.log.takeReload() { return member.storage.add(.reload(cuttingTo: nil)) }
         let next = member.candidacy.designated.take()
@@ -491,7 +500,7 @@ package struct ReplicaMachine: Sendable {
         if let alert = member.lineage.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
     }
 
-    /// Clients must find out where they are served from now on.
+    /// Leaves read-only mode and disconnects its clients, so that they reconnect to a server that can serve them.
     private mutating func endReadOnly() {
         if role.phase == .looking { role = .looking(readOnlyAt: nil) }
         guard member.server.role == .readOnly else { return }

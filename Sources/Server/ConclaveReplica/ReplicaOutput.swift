@@ -1,14 +1,15 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// Everything that a ``ReplicaMachine`` wants done, in this order. A driver keeps one, and with it its memory.
+/// The actions that ``ReplicaMachine`` asks its driver to perform, in the order of these properties. A driver reuses
+/// one value to avoid allocations.
 package struct ReplicaOutput: Sendable {
     package var actions: [ReplicaAction] = []
     package var storage: [StorageRequest] = []
     package var clients: [ServerAction] = []
     /// Connections with new replies or events; see ``ReplicaMachine/flush(_:_:)``.
     package var flushable: [ConnectionID] = []
-    /// For the audit log.
+    /// New entries for the audit log.
     package var audit: [AuditEntry] = []
 
     package init() {}
@@ -27,21 +28,23 @@ package struct ReplicaOutput: Sendable {
 }
 
 extension Array {
-    /// Empties this array into another. If that is empty they swap, so both keep some memory.
+    /// Moves all elements to the end of `other`. If `other` is empty the arrays are swapped, so that both buffers are
+    /// reused.
     mutating func move(to other: inout [Element]) {
         guard !isEmpty else { return }
         if other.isEmpty { swap(&self, &other) } else { other += exchange(&self, with: []) }
     }
 }
 
-/// What concerns other servers and the operator.
+/// An action that concerns other servers, the configuration files or the log.
 package enum ReplicaAction: Sendable {
     case link(LinkAction)
-    /// Another configuration holds: write it down.
+    /// Persist a configuration that is now in force.
     case adopt(EnsembleConfiguration)
-    /// A configuration that will hold if its transaction is committed; the one in force if a change has come to nothing.
+    /// Persist a proposed configuration as pending. If it is the current configuration, the pending one has been
+    /// abandoned.
     case announced(EnsembleConfiguration)
-    /// The role has changed, for whoever watches the server.
+    /// Notify listeners that the server's role has changed.
     case roleChanged(ServingRole)
     case log(ServerEvent)
 }
@@ -52,9 +55,9 @@ extension [ReplicaAction] {
     }
 }
 
-/// What concerns clients.
+/// An action on client connections.
 package enum ServerAction: Sendable, Equatable {
-    /// Sends what waits for the connection, then closes it.
+    /// Flush the connection's output, then close it.
     case close(ConnectionID, DropReason)
     case pauseReading(ConnectionID)
     case resumeReading(ConnectionID)

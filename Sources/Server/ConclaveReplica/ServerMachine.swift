@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// The client side of a server: it carries each request through the parts that own the state.
+/// The client-facing half of a server. It routes each request through the parts that own the state.
 ///
 /// ```
 /// ConnectionTable ─▶ Handshake, SessionTracker, Authenticator
@@ -11,8 +11,8 @@ import ConclaveWire
 ///                 ─▶ CommitPipeline, or at a learner RequestForwarder ─ commit ─▶ tree ─▶ watches ─▶ reply
 /// ```
 ///
-/// ``ReplicaMachine`` takes the proposals, and decides what is committed and which ``role`` the server has. Nothing is applied,
-/// answered or shown to a reader before it is committed.
+/// ``ReplicaMachine`` takes the proposals, and decides what is committed and which ``role`` the server has. Nothing is
+/// applied, answered or shown to a reader before it is committed.
 package struct ServerMachine: Sendable {
     private(set) var connections: ConnectionTable
     var handshake: Handshake
@@ -24,9 +24,10 @@ package struct ServerMachine: Sendable {
     private(set) var forwarder = RequestForwarder()
     var metrics = ServerMetrics()
 
-    /// What was applied when the server last began to serve clients, and when it last stopped.
+    /// The last applied zxid when the server last began to serve clients, and when it last stopped.
     private(set) var served: (from: Zxid, through: Zxid)
-    /// Of a standalone server: what is on its disk and has to wait for the next turn to be applied.
+    /// On a standalone server, the committed zxid that could not be reached within the turn's budget. The next turn
+    /// applies the rest.
     private var unapplied: Zxid?
     private var hasNewSyncs = false
     private var hasWrongDigest = false
@@ -61,7 +62,7 @@ package struct ServerMachine: Sendable {
 
     // MARK: Clients
 
-    /// - Parameter identities: of a client that has proven them at another port.
+    /// - Parameter identities: the identities that the client has already proven on another port.
     mutating func connectionOpened(
         peer: String, peerAddress: String, identities: [Identity]? = nil, at moment: Moment
     ) -> ConnectionID {
@@ -127,7 +128,7 @@ package struct ServerMachine: Sendable {
         return min(min(deadline, connections.nextDeadline), role.isPreparing ? pipeline.nextCleanUp : .distantFuture)
     }
 
-    /// Begins a turn, and gives it to the connections that have waited longest.
+    /// Begins a turn of the event loop, serves the connections that have waited longest, and runs the timeouts.
     mutating func tick(at moment: Moment) {
         advance(to: moment)
         connections.budget.beginTurn()
@@ -149,8 +150,8 @@ package struct ServerMachine: Sendable {
     // MARK: Roles
 
     /// - Parameters:
-    ///   - epochStart: the zxid that the epoch begins with, which a leader's first transaction follows.
-    ///   - leaderConfirmsSessions: at a learner, what its leader says of itself: see ``LeaderInfo``.
+    ///   - epochStart: the epoch's zxid with counter 0, which precedes the leader's first transaction.
+    ///   - leaderConfirmsSessions: on a learner, the flag from its leader's ``LeaderInfo``.
     mutating func startServing(
         as role: ServingRole, epochStart: Zxid? = nil, leaderConfirmsSessions: Bool = false, at moment: Moment
     ) {
@@ -165,7 +166,7 @@ package struct ServerMachine: Sendable {
         handshake.leaderFound(now: now)
     }
 
-    /// Turns all clients away. What has been logged is applied when it is committed.
+    /// Disconnects all clients. Transactions that are already logged are still applied if they commit.
     /// - Parameter milliseconds: how long clients that connect from now on wait for the next leader.
     mutating func stopServing(at moment: Moment, expectingLeaderWithin milliseconds: Int64 = 0) {
         advance(to: moment)
@@ -179,7 +180,7 @@ package struct ServerMachine: Sendable {
         authenticator.audit.abandon()
     }
 
-    /// Goes on with another tree: the history was cut, or replaced by a leader's.
+    /// Replaces the tree after the history was truncated, repaired or replaced.
     mutating func replace(_ tree: DataTree) {
         pipeline.drop(after: Zxid(rawValue: .min))
         withTree { $0 = tree }
@@ -187,13 +188,13 @@ package struct ServerMachine: Sendable {
         reader.forgetTree()
     }
 
-    /// For what is no transaction: snapshots in and out, the configuration's node.
+    /// Gives access to the tree for work other than transactions, such as snapshots or updating the configuration node.
     mutating func withTree<Result>(_ body: (inout DataTree) -> Result) -> Result {
         defer { connections.lastApplied = tree.lastProcessed }
         return pipeline.withTree(body)
     }
 
-    /// Whether a transaction has led to another digest than it expected, since the last call.
+    /// Returns whether applying a transaction has caused a digest mismatch since the last call.
     mutating func takeDigestMismatch() -> Bool { exchange(&hasWrongDigest, with: false) }
 
     // MARK: Leading
@@ -209,8 +210,8 @@ package struct ServerMachine: Sendable {
 
     mutating func setEnsemble(_ view: EnsembleView) { pipeline.setEnsemble(view) }
 
-    /// No other server has begun to lead before that moment, or will: syncs that came until then may be answered.
-    /// - Returns: the moment by which new syncs have come since the last call; `nil` if none has.
+    /// Sets the end of the leader's lease, and answers the syncs that arrived before it.
+    /// - Returns: the current time if new syncs have arrived since the last call; otherwise `nil`.
     @discardableResult
     mutating func leads(through end: Instant, at moment: Moment) -> Instant? {
         if role == .leader, exchange(&pipeline.leadsThrough, with: end) != end {
@@ -219,7 +220,8 @@ package struct ServerMachine: Sendable {
         return exchange(&hasNewSyncs, with: false) ? now : nil
     }
 
-    /// A learner has sent a write: it becomes a transaction, a refused one too, which the learner recognises by session and cxid.
+    /// Turns a learner's forwarded write into a transaction, even if it is refused. The learner recognises the result
+    /// by session and cxid.
     mutating func forwarded(
         _ request: ForwardedRequest, identities: [Identity], from place: SessionPlace, at moment: Moment
     ) {
@@ -247,7 +249,7 @@ package struct ServerMachine: Sendable {
             session, by: place, timeoutMilliseconds: told, isPing: isPing, &connections, pipeline)
     }
 
-    /// A learner has heard of sessions.
+    /// Keeps alive the sessions that a learner reports as active.
     mutating func touched(_ touches: [SessionTouch], at moment: Moment) {
         advance(to: moment)
         for heard in touches { touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds) }
@@ -261,8 +263,9 @@ package struct ServerMachine: Sendable {
 
     mutating func enqueue(_ proposal: Proposal) { pipeline.enqueue(proposal) }
 
-    /// The leader has answered the oldest sync. What is in flight was proposed later, so the reply does not wait for it.
-    /// - Returns: the observer that is to be told, if it was one that asked.
+    /// Completes the oldest forwarded sync. Transactions still in flight were proposed after it, so the reply does not
+    /// wait for them.
+    /// - Returns: the link id of the observer to notify, if an observer sent the sync.
     mutating func syncAnswered(at moment: Moment) -> UInt64? {
         advance(to: moment)
         defer { resumePaused() }
@@ -271,8 +274,8 @@ package struct ServerMachine: Sendable {
         return if case .observer(let observer) = sync { observer } else { nil }
     }
 
-    /// The leader has said whether a session lives.
-    /// - Returns: the observer that is to be told, and what, if it was one that asked.
+    /// Handles the leader's reply about whether a session is alive.
+    /// - Returns: the observer's link id and the result to pass on, if an observer asked.
     @discardableResult
     mutating func revalidated(_ session: SessionID, isValid: Bool, at moment: Moment) -> (
         observer: UInt64, isValid: Bool
@@ -281,7 +284,7 @@ package struct ServerMachine: Sendable {
         defer { resumePaused() }
         switch forwarder.takeQuestion(about: session) {
         case .join(let id): begin(sessions.revalidated(session, on: id, isValid: isValid, &connections, &pipeline))
-        // It has no place among the requests: the leader may answer before writes that were sent earlier are committed.
+        // A ping's reply bypasses the reply order, because the leader may answer before earlier writes are committed.
         case .ping(let request) where isValid: if connections.isOpen(request) { connections.reply(to: request) }
         case .ping: connections.close(session: session, .sessionEnded(session))
         case .observer(let observer, let isHere): return (observer, isValid && isHere)
@@ -292,7 +295,7 @@ package struct ServerMachine: Sendable {
 
     // MARK: From bytes to requests
 
-    /// A connection has got its session.
+    /// Starts processing the requests of a connection whose session has just been established.
     private mutating func begin(_ slot: Int?) {
         guard let slot else { return }
         connections.resume(slot)
@@ -304,7 +307,7 @@ package struct ServerMachine: Sendable {
         if connections.mayProceed(slot, under: load) { connections.resume(slot) }
     }
 
-    /// Gives every paused connection one chance.
+    /// Tries once to resume each paused connection.
     private mutating func resumePaused() {
         for _ in 0..<connections.pausedCount {
             if let slot = connections.resumeOldest(under: load) { process(slot) }
@@ -341,7 +344,7 @@ package struct ServerMachine: Sendable {
         }
     }
 
-    /// - Returns: whether there was one.
+    /// Processes the connection's next request. Returns `false` if none could be taken.
     private mutating func takeRequest(_ slot: Int, _ session: SessionID) -> Bool {
         guard let (request, body, bytes) = RequestIntake.next(on: slot, of: session, in: pipeline.tree, &connections)
         else { return false }
@@ -363,7 +366,8 @@ package struct ServerMachine: Sendable {
         case .auth: return authenticator.authenticate(request, body, &connections)
         case .sasl: return authenticator.answerSASL(request, body, &connections)
         case .sync: if case .sync(let path)? = request.decode(body) { return sync(request, path, body) }
-        // The leader knows an upgraded session only after the transaction that makes it.
+        // During a local session's upgrade the ping waits like a read, because the leader does not know the session
+        // yet.
         case .ping where role.asksAboutSessions && !sessions.local.isUpgrading(request.session): return ping(request)
         case .deleteContainer:
             return role.isLearning ? connections.refuse(request, .badArguments) : write(request, body)
@@ -380,7 +384,7 @@ package struct ServerMachine: Sendable {
         if !connections.defers(request, body, isUrgentPing: isUrgentPing) { read(request, body) }
     }
 
-    /// Answers what needs no transaction, when no write of its connection is before it.
+    /// Answers a request that needs no transaction. The connection's earlier writes have been answered.
     private mutating func read(_ request: Request, _ body: ByteReader) {
         metrics.reads.record(from: request.received, to: now)
         if pipeline.preparer.isClosing(request.session) { return connections.fail(request, .sessionExpired) }
@@ -431,7 +435,8 @@ package struct ServerMachine: Sendable {
         let before = connections.budget.total
         while pipeline.isDue(committed: zxid) {
             connections.budget.answeredQueued()
-            // In an ensemble the leader and its learners commit in steps.
+            // Only a standalone server needs this limit, because in an ensemble the commits already arrive in bounded
+            // steps.
             if connections.budget.hasSpentTurn(since: before), role == .standalone { return unapplied = zxid }
             switch pipeline.takeWaiter() {
             case .write(let write): apply(pipeline.takeTransaction(), for: write)
@@ -479,7 +484,8 @@ package struct ServerMachine: Sendable {
             authenticator.audit.ended(on: request.connection, with: proposal.transaction.change)
         }
         guard connections.endWrite(request) else { return }
-        // The leader knows the session elsewhere: only a new connection tells it where the client is (ZOOKEEPER-710).
+        // The leader believes that the session is on another server, and only a reconnect corrects that
+        // (ZOOKEEPER-710).
         if proposal.failure == .sessionMoved { return connections.close(request.slot, .sessionMoved(request.session)) }
         metrics.updates.record(from: request.received, to: now)
         write.reply(with: proposal, stats: pipeline.effects.partStats, &connections)

@@ -2,31 +2,31 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveTree
 
-/// The rules and limits of one server machine, as plain values.
+/// The settings for serving clients. The defaults are the ones that the server ships with.
 package struct ServerOptions: Sendable {
     /// The length of a tick; sessions expire on tick boundaries.
     package var tickMilliseconds = EnsembleOptions.defaultTickMilliseconds
-    /// `nil` means two ticks.
+    /// The shortest session timeout that a client can get; `nil` means two ticks.
     package var minimumSessionTimeoutMilliseconds: Int64?
-    /// `nil` means twenty ticks.
+    /// The longest session timeout that a client can get; `nil` means twenty ticks.
     package var maximumSessionTimeoutMilliseconds: Int64?
-    /// What is taken from clients, and what follows from that.
+    /// The size limit for client requests, and the limits for packets and transactions that derive from it.
     package var sizes = SizeLimits()
     package var backPressure = BackPressureOptions()
-    /// See ``TurnBudget``; `nil` for none, for a driver that has no turns.
+    /// The ``TurnBudget`` for one turn of the event loop; `nil` means no limit, for a driver without turns.
     package var turnNanoseconds: Int? = TurnBudget.defaultNanoseconds
     package var connectionThrottle = ThrottleOptions()
     package var sessionLimit = Limits.sessions.value
     package var watchBudget = WatchTable.Budget()
-    /// Operations in one multi; larger ones are refused. The length of a request limits them too.
+    /// The limit on operations in one multi. The size limit for requests applies too.
     package var multiLimit = Int.max
-    /// Bytes of events waiting for one connection above which it is closed.
+    /// A connection is closed when more than this many bytes of watch events wait to be sent on it.
     package var outputLimitBytes = Limits.unreadBytes.value
-    /// Bytes read by one multiRead above which it is refused.
+    /// A multiRead is refused when its results exceed this size.
     package var multiReadBytes = Limits.multiRead.value
-    /// The longest answer.
+    /// The size limit for a reply.
     package var answerBytes = Limits.answer.value
-    /// What encoded lists of children may take that are kept for the next who asks; 0 for none.
+    /// The size of the cache of encoded child lists; 0 disables it.
     package var childListCacheBytes = 8 << 20
     /// Whether clients may authenticate with the scheme `digest`, and name it in access control lists.
     package var digestAuthentication = true
@@ -36,9 +36,10 @@ package struct ServerOptions: Sendable {
     package var skipACL = false
     /// Whether `exists` needs READ on a node that exists (3.8.4 and later; ZOOKEEPER-2590).
     package var existsRequiresRead = true
-    /// Whether events are kept from connections that may not read the node (3.8.4 and later; CVE-2024-23944).
+    /// Whether watch events are withheld from clients that may not read the node (Apache 3.8.4 and later;
+    /// CVE-2024-23944).
     package var checksReadOnEvents = true
-    /// How the scheme `digest` makes ids.
+    /// The hash function with which the `digest` scheme derives ids from passwords.
     package var digestAlgorithm = DigestAlgorithm.sha1
     /// The id of the super user of the digest scheme.
     package var superDigest: String?
@@ -49,23 +50,23 @@ package struct ServerOptions: Sendable {
     package var containerCheckMilliseconds: Int64 = 60_000
     package var containerDeletesPerMinute = 10_000
     package var containerNeverUsedMilliseconds: Int64 = 0
-    /// Secret that seeds the tree's hash, so that clients cannot aim at its buckets.
+    /// A secret seed for the tree's hash function, so that clients cannot provoke collisions.
     package var hashSeed: UInt64 = 0
     package var serverID: UInt8 = 1
     /// Whether clients may connect to this server of an ensemble while it leads.
     package var leaderServesClients = true
-    /// Whether new sessions stay with this server of an ensemble instead of being made known to all.
+    /// Whether new sessions are local to this server instead of being replicated to the ensemble.
     package var localSessions = false
-    /// Whether such a session becomes a global one when it creates an ephemeral node, which it may not otherwise.
+    /// Whether a local session becomes global when it creates an ephemeral node. Otherwise that create is refused.
     package var upgradesLocalSessions = false
     /// Whether clients that ask for it may read from a server of an ensemble that has had no leader for a while.
     package var readOnlyMode = false
-    /// Whether the ensemble may be changed; a standalone server has another reason to refuse that.
+    /// Whether reconfiguration is allowed. A standalone server refuses it in any case, but with a different error code.
     package var reconfigEnabled = false
 
     package init() {}
 
-    /// The schemes that may stand in access control lists besides `world` and `auth`.
+    /// The schemes that ACLs may use besides `world` and `auth`.
     var schemes: [Scheme] {
         let standard = digestAuthentication ? Scheme.standard : Scheme.standard.filter { $0 != .digest }
         return access.schemes.isEmpty ? standard : standard + access.schemes

@@ -1,30 +1,30 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What an election asks of its surroundings.
+/// An action that ``ElectionMachine`` asks its caller to perform.
 package enum ElectionAction: Equatable, Sendable {
-    /// Give the message to the links; if none leads there, the newest one waits for it.
+    /// Send a vote to a server. If there is no connection, only the newest vote is kept until one is made.
     case send(ElectionNotification, to: ServerID)
     /// Try at once to reach every server that is not connected.
     case connectAll
-    /// The election is over: take this role. Servers that ask from now on are told so.
+    /// The election is over, and this server must take the given role. Later votes are answered with this result.
     case decided(leader: ServerID, state: PeerState)
-    /// A server has a newer configuration than this one: store and use it. The machine uses it already and began anew.
+    /// Store and use a newer configuration that another server has sent. The election already uses it.
     case adopt(EnsembleConfiguration)
-    /// While this server leads, a voter is looking for a leader: for
+    /// While this server leads, a voter is still looking for a leader. See
     /// ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
     case lookingSeen(ServerID)
-    /// The leader that this server settled on is looking for another, or in another round: unless there is a connection
-    /// to it that works, look again.
+    /// The server that this one chose as its leader is voting for another server, or in another round. Start a new
+    /// election unless the connection to that leader works.
     ///
-    /// `isLate`: it looks for whomever, long after the votes that this server settled on must have reached it. It does not
-    /// hear them, or they are not enough for it.
+    /// `isLate` means that the chosen leader is still looking long after the votes for it should have arrived. Either
+    /// it does not receive those votes, or they are not enough for it.
     case leaderLooking(isLate: Bool)
-    /// This server is empty, and the ensemble has a history: it may have lost its part of that.
+    /// This server is empty although the ensemble has data, so it may have lost transactions that it had acknowledged.
     case foundHistory
-    /// This server has the files of another, and has heard how far all others are: it votes from now on.
+    /// This server runs on files copied from another server. It now knows every other voter's last zxid, and may vote.
     case heardEverybody
-    /// A server has another history. Nothing that it says counts.
+    /// Another server has a different history id (cluster id). Its votes are ignored.
     case otherHistory(HistoryID, of: ServerID)
     case log(ServerEvent)
 }

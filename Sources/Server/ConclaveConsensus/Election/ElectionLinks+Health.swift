@@ -1,15 +1,15 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Whether there is a server at the other end: pulses, and what the operator is told.
+/// Checks that peers are alive with pulses (heartbeats on the election port), and logs which peers are unreachable.
 extension ElectionLinks {
-    /// Sends a server a pulse, if there is a connection. ``ElectionLinkAction/pulse(from:)`` follows if it runs.
+    /// Sends a pulse to a connected server. ``ElectionLinkAction/pulse(from:)`` follows when the server replies.
     package mutating func ask(_ server: ServerID, now: Instant) {
         guard isListed(server), let link = link(to: server), let question = monitor.question(now: now) else { return }
         actions.append(.send(link, question.frame))
     }
 
-    /// This server has stepped down for lack of processor time; the others hear of it at once.
+    /// Tells the peers at once that this server has stepped down because of CPU starvation.
     package mutating func starved(now: Instant) {
         monitor.starved(now: now)
         for server in peers.map(\.id) where monitor.settings(of: server) != nil { ask(server, now: now) }
@@ -25,7 +25,7 @@ extension ElectionLinks {
     }
 
     mutating func received(_ pulse: PeerPulse, from server: ServerID, on link: LinkID, now: Instant) {
-        // A server that is about to join, or has been removed, gets its answer, and nothing is kept of it.
+        // A server that is about to join, or has been removed, gets a reply, but no state is kept about it.
         guard isListed(server) else {
             if let answer = monitor.answer(pulse, now: now) { actions.append(.send(link, answer.frame)) }
             return
@@ -39,29 +39,31 @@ extension ElectionLinks {
         actions.append(.pulse(from: server))
     }
 
-    /// The server has said something on its present connection.
+    /// Records that the peer has sent a message on its current connection.
     mutating func heard(_ index: Int, now: Instant) {
         if peers[index].firstHeardAt == nil { peers[index].firstHeardAt = now }
         report(index, isReachable: true)
-        // One whose connections end again and again is not back yet.
+        // A peer whose connections keep closing counts as recovered only when a connection has stayed open for a while.
         if peers[index].trustedAt == .distantFuture { endComplaints(of: index) }
     }
 
-    /// A connection has lasted.
+    /// Marks a peer as reachable because its connection has stayed open long enough.
     mutating func trust(_ index: Int) {
         peers[index].trustedAt = .distantFuture
         report(index, isReachable: true)
         if peers[index].firstHeardAt != nil { endComplaints(of: index) }
     }
 
-    /// Every server answers one that looks for a leader, or looks itself.
+    /// Warns about a connected peer that has sent nothing for too long. A live server either answers a vote or sends
+    /// its own.
     mutating func expectFirstWord(of index: Int, now: Instant) {
         let age = now.milliseconds(since: peers[index].linkedAt)
         guard peers[index].firstHeardAt == nil, age >= Self.firstWordMilliseconds else { return }
         complain(of: index, Self.silence, graceMilliseconds: 0, now: now)
     }
 
-    /// Servers that start together need a moment, and so does a restart: a fault is logged when it has lasted.
+    /// Logs that a peer is unreachable once the fault has outlasted the grace period, which gives servers time to start
+    /// or restart.
     mutating func complain(
         of index: Int, _ reason: String, graceMilliseconds: Int64 = firstWordMilliseconds, now: Instant
     ) {

@@ -1,9 +1,9 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Who dials, who keeps which connection, and what arrives on it.
+/// Dials peers, decides which connection to keep for each, and decodes the incoming messages.
 extension ElectionLinks {
-    /// How a TLS handshake begins: RFC 8446, section 5.1.
+    /// The first two bytes of a TLS handshake (RFC 8446, section 5.1).
     private static let tlsRecord: [UInt8] = [22, 3]
 
     // MARK: Handshakes and messages
@@ -13,7 +13,7 @@ extension ElectionLinks {
         let link = halfOpen[place].link
         // SAFETY: The pointer does not leave the closure.
         unsafe bytes.withUnsafeBufferPointer { unsafe halfOpen[place].bytes.append(contentsOf: $0) }
-        // It would pass for the old form of the handshake, which is only an id.
+        // Check for TLS first, because its bytes would parse as the legacy handshake, which is only a server id.
         guard !halfOpen[place].bytes.starts(with: Self.tlsRecord) else {
             let reason = "a peer speaks TLS on the election port, and this server does not: compare sslQuorum"
             return refuse(halfOpen.remove(at: place).link, reason, now: now)
@@ -38,9 +38,9 @@ extension ElectionLinks {
         takeMessages(of: link, now: now)
     }
 
-    /// Decides what becomes of an accepted connection.
+    /// Decides whether to keep an accepted connection after its handshake.
     ///
-    /// - Returns: the peer that it is kept for.
+    /// - Returns: the index of the peer that the connection is kept for; `nil` if it was closed.
     private mutating func introduced(_ handshake: ElectionHandshake, on link: LinkID, now: Instant) -> Int? {
         var server = handshake.server
         if server == options.myID {
@@ -58,7 +58,8 @@ extension ElectionLinks {
         let usable = handshake.addresses.filter { !$0.isWildcard }
         if !usable.isEmpty { peers[index].announced = Array(usable.prefix(EnsembleMember.maximumAddresses)) }
         guard server < options.myID, !isAnonymous else { return index }
-        // A knock: the other one has no connection, whatever this side believes.
+        // A peer with a smaller id connects only to ask for a call back (a "knock"). So that peer has no connection,
+        // even if this server still holds one.
         actions.append(.close(link))
         if let old = peers[index].link {
             guard isReplaceable(peers[index], now: now) else { return nil }
@@ -70,15 +71,15 @@ extension ElectionLinks {
         return nil
     }
 
-    /// Whether a knock was made after the peer had got the present connection. Earlier ones are on their way for less than twice the
-    /// time that its first word took.
+    /// Whether a knock (a peer's request to be dialled) was sent after the peer had received the current connection. An
+    /// earlier knock is in transit for less than twice the time that the peer's first message took.
     private func isReplaceable(_ peer: Peer, now: Instant) -> Bool {
         let underWay = peer.firstHeardAt.map { 2 * $0.milliseconds(since: peer.linkedAt) } ?? Self.firstWordMilliseconds
         let age = now.milliseconds(since: peer.linkedAt)
         return age >= min(Self.replaceableAfterMilliseconds + underWay, Self.firstWordMilliseconds)
     }
 
-    /// Hands out the messages that are complete.
+    /// Decodes the complete frames of a connection and emits an action for each message.
     mutating func takeMessages(of link: LinkID, now: Instant) {
         guard let place = openIndex(of: link) else { return }
         let server = open[place].server
@@ -88,7 +89,7 @@ extension ElectionLinks {
                 isSound = !range.isEmpty
                 if isSound, let index = index(of: server) { heard(index, now: now) }
                 var reader = ByteReader(open[place].decoder.buffer, in: range)
-                // What cannot be read counts for nothing; the messages behind it may be good.
+                // Skip a frame that cannot be decoded, because later frames may be valid.
                 if let notification = try? ElectionNotification(from: &reader) {
                     actions.append(.message(notification, from: server))
                 } else if let pulse = try? PeerPulse(open[place].decoder.buffer, in: range) {
@@ -105,13 +106,13 @@ extension ElectionLinks {
         open.remove(at: place)
         guard let index = index(of: server), peers[index].link == link else { return }
         lost(index, now: now)
-        // Whoever sends garbage is not dialled again at once.
+        // Use the longest backoff for a peer that sent an invalid frame.
         guard peers[index].dialAt != .distantFuture else { return }
         peers[index].dialAt = now.advanced(byMilliseconds: Self.maximumRetryMilliseconds)
     }
 
     private mutating func refuse(_ link: LinkID, _ reason: String, now: Instant) {
-        // Whoever is refused comes again.
+        // A refused peer keeps reconnecting, so the warning is rate-limited.
         if complaints.occurred(options.myID, reason, now: now) { actions.append(.log(ServerEvent(.warning, reason))) }
         actions.append(.close(link))
     }
@@ -124,7 +125,7 @@ extension ElectionLinks {
 
     // MARK: Connections of a peer
 
-    /// Makes a connection the one to a server, in place of any other, and sends what waited for it.
+    /// Makes `link` the peer's only connection, and sends the vote that was waiting for a connection.
     mutating func keep(_ link: LinkID, for index: Int, now: Instant) {
         if let old = peers[index].link { drop(old) }
         peers[index].link = link
@@ -141,7 +142,7 @@ extension ElectionLinks {
         }
         monitor.lost(peers[index].id)
         ask(peers[index].id, now: now)
-        // What went out on the old connection last may have been lost with it.
+        // Resend the last vote, which may have been lost with the old connection.
         if let message = peers[index].waiting ?? peers[index].last {
             (peers[index].last, peers[index].waiting) = (message, nil)
             actions.append(.send(link, message))
@@ -153,7 +154,7 @@ extension ElectionLinks {
         actions.append(.close(link))
     }
 
-    /// The connection to a server is gone.
+    /// Handles the loss of a peer's connection, and schedules the next dial.
     mutating func lost(_ index: Int, now: Instant) {
         peers[index].link = nil
         report(index, isReachable: false)
@@ -168,7 +169,7 @@ extension ElectionLinks {
             return retryLater(index, atLeast: server < options.myID ? 0 : Self.knockDelayMilliseconds, now: now)
         }
         peers[index].retryMilliseconds = Self.firstRetryMilliseconds
-        // A side that dials tries at once; the other gives it time to.
+        // The server with the greater id redials at once. The server with the smaller id waits briefly for that dial.
         let delay = server < options.myID ? 0 : Self.knockDelayMilliseconds
         peers[index].dialAt = now.advanced(byMilliseconds: delay)
     }
@@ -184,7 +185,7 @@ extension ElectionLinks {
         actions.append(.dial(peers[index].id, addresses))
     }
 
-    /// What the configuration says, then what the server says itself.
+    /// Returns the peer's configured addresses, followed by the addresses that it announced in its handshake.
     func addresses(of peer: Peer) -> [PeerAddress] {
         var addresses: [PeerAddress] = []
         let member = configuration.member(peer.id) ?? pending?.member(peer.id)
@@ -195,7 +196,7 @@ extension ElectionLinks {
         return addresses
     }
 
-    /// Plans the next try, twice as far away each time.
+    /// Schedules the next dial with exponential backoff.
     mutating func retryLater(_ index: Int, atLeast least: Int64, now: Instant) {
         guard peers[index].link == nil, isDialled(peers[index].id) else { return }
         let wait = max(peers[index].retryMilliseconds, least)
@@ -203,7 +204,7 @@ extension ElectionLinks {
         peers[index].retryMilliseconds = min(wait * 2, Self.maximumRetryMilliseconds)
     }
 
-    /// Whether this server keeps trying to reach another: every voter. Observers come by themselves.
+    /// Whether this server keeps dialling `server`. It dials all other voters, while observers connect on their own.
     func isDialled(_ server: ServerID) -> Bool {
         server != options.myID && (configuration.isVoter(server) || pending?.isVoter(server) == true)
     }
@@ -220,7 +221,7 @@ extension ElectionLinks {
 
     func openIndex(of link: LinkID) -> Int? { open.firstIndex { $0.link == link } }
 
-    /// Makes room for a server that the configuration does not list; `nil` if there are too many.
+    /// Adds a peer that no configuration lists and returns its index; `nil` if there are too many such peers.
     private mutating func addStranger(_ server: ServerID) -> Int? {
         if peers.count(where: isStranger) >= Self.maximumStrangers {
             forgetIdleStrangers()
@@ -233,10 +234,10 @@ extension ElectionLinks {
 
     func isListed(_ server: ServerID) -> Bool { configuration.member(server) != nil || pending?.member(server) != nil }
 
-    /// The greatest negative id that nobody has.
+    /// Returns the greatest negative id that is not in use, for a peer that connects without an id.
     private func unusedServerID() -> ServerID {
         var candidate = ServerID(rawValue: -1)
-        // Ends: there are fewer peers than numbers.
+        // The loop terminates because there are fewer peers than negative numbers.
         while candidate == options.myID || index(of: candidate) != nil {
             candidate = ServerID(rawValue: candidate.rawValue - 1)
         }
@@ -249,12 +250,12 @@ extension ElectionLinks {
         return index
     }
 
-    /// Brings the table up to the configuration: new voters are dialled at once.
+    /// Updates the peer table from the configuration. New voters are dialled at once.
     mutating func listPeers(now: Instant) {
         for member in configuration.members + (pending?.members ?? []) where member.id != options.myID {
             let index = self.index(of: member.id) ?? insert(Peer(id: member.id))
             if isDialled(member.id), peers[index].link == nil, !peers[index].isDialling { peers[index].dialAt = now }
-            // It may have connected before it was listed.
+            // Ask for the peer's settings, because it may have connected before the configuration listed it.
             if monitor.settings(of: member.id) == nil { ask(member.id, now: now) }
         }
         for index in peers.indices where !isDialled(peers[index].id) { peers[index].dialAt = .distantFuture }

@@ -10,82 +10,85 @@ import ConclaveWire
 ///                                    └─▶ from a smaller id: close and dial back
 /// ```
 ///
-/// Keeps trying to reach every voter, elected or not, so that the next election finds its connections ready. Bytes that
-/// make no sense close the connection they came on and nothing else.
+/// This server keeps dialling every voter between elections too, so that the next election finds its connections ready.
+/// Malformed input closes only the connection that it arrived on.
 package struct ElectionLinks: Sendable {
-    /// What is known of another server.
+    /// The connection state of one other server.
     struct Peer: Sendable {
         let id: ServerID
-        /// The connection to it, and since when.
+        /// The current connection to the peer, which was made at `linkedAt`.
         var link: LinkID?
         var linkedAt = Instant.start
-        /// When it first said something on that connection.
+        /// When the first message arrived on the current connection.
         var firstHeardAt: Instant?
-        /// When that connection counts as one to the server although nothing has come on it; only if others have failed.
+        /// When the current connection will have lasted long enough for the peer to count as reachable, even without a
+        /// message. It is set only after earlier connections have failed.
         var trustedAt = Instant.distantFuture
-        /// Connections in a row that have ended soon: a proxy accepts for a server that is gone.
+        /// The number of consecutive short-lived connections. They occur when a proxy accepts connections for a dead
+        /// server.
         var shortLinks = 0
         var isDialling = false
-        /// When to dial next; only for servers that are dialled.
+        /// When to dial the peer next. Only voters are dialled on a schedule.
         var dialAt = Instant.distantFuture
         var retryMilliseconds: Int64 = ElectionLinks.firstRetryMilliseconds
-        /// What was said last, that it asked to be dialled at.
+        /// The addresses that the peer announced in its latest handshake.
         var announced: [PeerAddress] = []
-        /// The newest message that has not gone out, for lack of a connection.
+        /// The newest vote that could not be sent because there was no connection.
         var waiting: [UInt8]?
-        /// The message that went out last.
+        /// The vote that was sent last, kept for resending on a new connection.
         var last: [UInt8]?
-        /// What was last reported; `nil` before anything was.
+        /// The reachability that was last reported to the election; `nil` before the first report.
         var isReachable: Bool?
     }
 
-    /// A connection that was accepted and has not said who it is.
+    /// An accepted connection whose handshake has not arrived yet.
     struct HalfOpen: Sendable {
         let link: LinkID
         let since: Instant
         var bytes: [UInt8] = []
     }
 
-    /// A connection to a server.
+    /// A connection whose peer is known.
     struct Open: Sendable {
         let link: LinkID
         let server: ServerID
         var decoder: FrameDecoder
     }
 
-    /// Connections that have not said who they are; beyond that the oldest is closed.
+    /// The limit on connections that await their handshake. Beyond it, the oldest is closed.
     package static let maximumHalfOpen = 64
-    /// Servers that are connected without being listed.
+    /// The limit on connected servers that the configuration does not list.
     package static let maximumStrangers = 64
-    /// How long a side waits after a try that failed before it dials again, at first; twice as long each time.
+    /// The initial backoff after a failed dial. It doubles with each failure.
     package static let firstRetryMilliseconds: Int64 = 10
-    /// The most that it waits.
+    /// The longest backoff between dials.
     package static let maximumRetryMilliseconds: Int64 = 1_000
-    /// How long the side with the smaller id waits for the other to dial before it knocks again.
+    /// How long the server with the smaller id waits to be dialled before it knocks again.
     package static let knockDelayMilliseconds: Int64 = 50
-    /// How old a connection is at the least that a knock replaces: knocks and dials cross each other (ZOOKEEPER-2930).
+    /// The minimum age of a connection that a knock may replace, because a knock can cross a dial in transit
+    /// (ZOOKEEPER-2930).
     package static let replaceableAfterMilliseconds: Int64 = 200
-    /// How long a server may take to be heard on a new connection: three round trips behind a proxy, of a second each.
+    /// How long a peer may take to send its first message. This allows three one-second round trips through a proxy.
     package static let firstWordMilliseconds: Int64 = 3_000
-    /// A connection that has lasted so long was a real one.
+    /// A connection that lasts this long counts as having reached the peer. Shorter ones lead to backoff.
     package static let soundAfterMilliseconds: Int64 = 1_000
 
     let options: EnsembleOptions
     let myAddresses: [PeerAddress]
     private(set) var configuration: EnsembleConfiguration
     private(set) var pending: EnsembleConfiguration?
-    /// Sorted by id.
+    /// The other servers, sorted by id.
     var peers: [Peer] = []
-    /// In the order of their arrival.
+    /// The connections that await their handshake, oldest first.
     var halfOpen: [HalfOpen] = []
-    /// Sorted by link.
+    /// The established connections, sorted by link id.
     var open: [Open] = []
     var actions: [ElectionLinkAction] = []
     package internal(set) var monitor: PeerMonitor
     var complaints = PeerComplaints<ServerID>()
 
-    /// - Parameter announcing: where this server listens for votes, as the others should dial it; without it the first
-    ///   address that the configuration has for it.
+    /// - Parameter announcing: the election addresses at which peers should dial this server. The default is its first
+    ///   address in the configuration.
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, pending: EnsembleConfiguration? = nil,
         announcing: [PeerAddress] = [], now: Instant
@@ -96,15 +99,15 @@ package struct ElectionLinks: Sendable {
         monitor = PeerMonitor(options.settings)
         let listed = configuration.member(options.myID)?.addresses.first
             .map { PeerAddress(host: $0.host, port: $0.electionPort) }
-        // A wildcard tells the others to use what their configuration says.
+        // A wildcard address tells peers to use the address in their own configuration.
         myAddresses = announcing.isEmpty ? [listed ?? PeerAddress(host: "0.0.0.0", port: 0)] : announcing
         listPeers(now: now)
     }
 
-    /// What to do, in this order; empty afterwards.
+    /// Returns and clears the pending actions, which the caller must perform in order.
     package mutating func takeActions() -> [ElectionLinkAction] { exchange(&actions, with: []) }
 
-    /// When ``tick(now:)`` is wanted.
+    /// When ``tick(now:)`` is due next.
     package var nextDeadline: Instant {
         var deadline = halfOpen.first?.since.advanced(byMilliseconds: handshakeMilliseconds) ?? .distantFuture
         for peer in peers where !peer.isDialling {
@@ -115,7 +118,7 @@ package struct ElectionLinks: Sendable {
 
     // MARK: Events
 
-    /// Somebody connected to the election port.
+    /// A peer has connected to the election port.
     package mutating func accepted(_ link: LinkID, now: Instant) {
         halfOpen.append(HalfOpen(link: link, since: now))
         guard halfOpen.count > Self.maximumHalfOpen else { return }
@@ -127,7 +130,7 @@ package struct ElectionLinks: Sendable {
         guard let index = index(of: server) else { return actions.append(.close(link)) }
         peers[index].isDialling = false
         if server > options.myID {
-            // It may have dialled meanwhile; then a knock would only make it throw that connection away.
+            // The peer may have dialled this server meanwhile. A knock would then make it discard that connection.
             if peers[index].link == nil {
                 sendHandshake(on: link)
                 complain(
@@ -187,7 +190,7 @@ package struct ElectionLinks: Sendable {
         for index in peers.indices where isDialled(peers[index].id) { dial(index) }
     }
 
-    /// Sends a message, or keeps it until there is a connection; a newer one takes its place.
+    /// Sends a vote, or keeps it until there is a connection. A newer vote replaces a waiting one.
     package mutating func send(_ notification: ElectionNotification, to server: ServerID, now: Instant) {
         var writer = ByteWriter(capacity: 48 + notification.configuration.count)
         notification.encodeFrame(into: &writer)
@@ -200,7 +203,7 @@ package struct ElectionLinks: Sendable {
             if notification.state == .looking { expectFirstWord(of: index, now: now) }
         } else {
             peers[index].waiting = writer.bytes
-            // Voters are dialled anyway, and greater ids dial themselves.
+            // Voters are dialled on a schedule anyway, and a peer with a greater id dials this server itself.
             if !isDialled(server), server < options.myID { dial(index) }
         }
     }
@@ -208,13 +211,13 @@ package struct ElectionLinks: Sendable {
     /// The connection to a server, if there is one.
     package func link(to server: ServerID) -> LinkID? { index(of: server).flatMap { peers[$0].link } }
 
-    /// Forgets messages: the election they belong to is over, and those that ask will be answered anew.
+    /// Discards the stored votes because their election is over. A peer that asks again gets a fresh reply.
     package mutating func forgetMessages() {
         for index in peers.indices { (peers[index].waiting, peers[index].last) = (nil, nil) }
     }
 
-    /// Uses another configuration: dials servers that are new in it; connections to those that left stay until they
-    /// end.
+    /// Switches to another configuration and dials its new voters. Connections to removed servers stay until they
+    /// close.
     package mutating func reconfigured(
         _ configuration: EnsembleConfiguration, pending: EnsembleConfiguration?, now: Instant
     ) {
@@ -223,6 +226,6 @@ package struct ElectionLinks: Sendable {
         listPeers(now: now)
     }
 
-    /// How long a connection may take to say who it is.
+    /// How long an accepted connection may take to send its handshake.
     private var handshakeMilliseconds: Int64 { options.handshakeTimeoutMilliseconds ?? options.syncMilliseconds }
 }

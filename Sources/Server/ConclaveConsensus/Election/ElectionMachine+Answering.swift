@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a server tells others that ask, and what it learns of their configuration.
+/// Answers servers that ask who leads, and adopts newer configurations from their votes.
 extension ElectionMachine {
     mutating func send(_ vote: Vote, round: Int64, state: PeerState, to server: ServerID) {
         var notification = ElectionNotification(
@@ -11,9 +11,9 @@ extension ElectionMachine {
         actions.append(.send(notification, to: server))
     }
 
-    /// Answers a server without a vote; observers ask this way who leads.
+    /// Answers a non-voter. Observers send votes only to find out who leads.
     mutating func receivedFromNonVoter(_ notification: ElectionNotification, _ server: ServerID, now: Instant) {
-        // Two servers without a vote have nothing to tell each other.
+        // Only a voter answers, because two non-voters have nothing to tell each other.
         guard notification.state == .looking, isVoter(options.myID) else { return }
         if let asker = askers.first(where: { $0.server == server }),
             now.milliseconds(since: asker.answeredAt) < Self.answerGapMilliseconds
@@ -23,7 +23,7 @@ extension ElectionMachine {
         answer(server, now: now)
     }
 
-    /// Tells a server what this one knows, and remembers it until more is known.
+    /// Sends this server's current vote to `server`, and remembers to notify that server when the vote changes.
     mutating func answer(_ server: ServerID, now: Instant) {
         sendState(to: server)
         let index = askers.firstIndex { $0.server >= server } ?? askers.count
@@ -34,7 +34,7 @@ extension ElectionMachine {
         }
     }
 
-    /// Tells those who asked before that something changed.
+    /// Sends the changed vote to all servers that asked earlier.
     mutating func tellAskers(now: Instant) {
         for index in askers.indices {
             sendState(to: askers[index].server)
@@ -50,9 +50,10 @@ extension ElectionMachine {
         }
     }
 
-    /// Adopts a newer configuration that a listed server has; only while looking, and only where that is allowed.
+    /// Adopts a newer configuration from a listed server's vote, if this server is looking and reconfiguration is
+    /// enabled.
     ///
-    /// - Returns: whether the election began anew, so that the message counts for nothing.
+    /// - Returns: whether the election restarted, in which case the caller must ignore the vote.
     mutating func learnsConfiguration(
         from notification: ElectionNotification, sentBy server: ServerID, now: Instant
     ) -> Bool {
@@ -79,6 +80,6 @@ extension ElectionMachine {
 }
 
 extension EnsembleConfiguration {
-    /// Whether only the version differs.
+    /// Whether the two configurations are equal apart from their versions.
     package func hasSameServers(as other: EnsembleConfiguration) -> Bool { with(version: 0) == other.with(version: 0) }
 }

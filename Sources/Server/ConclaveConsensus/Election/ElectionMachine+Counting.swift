@@ -3,21 +3,23 @@ import ConclaveWire
 
 /// How votes are counted while this server is looking for a leader.
 extension ElectionMachine {
-    /// Takes a vote of a voter.
+    /// Counts a vote that a voter has sent.
     mutating func count(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         joinEarlierRound(of: notification)
         guard case .looking(var looking) = phase else { return }
-        // Who looks again leads or follows no longer, also if it votes for nobody.
+        // A server that is looking again no longer leads or follows, even if its vote names no candidate.
         if notification.state == .looking, looking.settled[server] != nil {
             looking.settled[server] = nil
             if looking.ballots[server]?.state != .looking { looking.ballots[server] = nil }
             phase = .looking(looking)
         }
-        // Of a server without a vote nobody wants to know, and the answers would go round in circles.
+        // Tell a sender in an older round about the current round. Non-voters stay silent, because their votes do not
+        // count and the replies would loop.
         if notification.state == .looking, notification.round < round, configuration.isVoter(options.myID) {
             send(looking.proposal, round: round, state: .looking, to: server)
         }
-        // One that stands aside has not counted what was sent before it was looking either.
+        // A sender that is not a candidate also ignored the votes that arrived before it began looking, so resend this
+        // server's vote once.
         if notification.state == .looking, notification.round == round, notification.leader == Vote.none.leader,
             configuration.isVoter(options.myID), !looking.told.contains(server)
         {
@@ -34,7 +36,8 @@ extension ElectionMachine {
         }
     }
 
-    /// Nobody takes a round from a vote for nobody. So a server that has withdrawn goes back to that of the others.
+    /// Returns to the other servers' earlier round if this server has withdrawn its candidacy. They would never advance
+    /// to its round, because they ignore the round of a vote without a candidate.
     private mutating func joinEarlierRound(of notification: ElectionNotification) {
         guard hasWithdrawn, case .looking(var looking) = phase, looking.proposal == .none,
             notification.state == .looking,
@@ -45,7 +48,7 @@ extension ElectionMachine {
         phase = .looking(looking)
     }
 
-    /// A voter that is looking proposes somebody.
+    /// Counts the ballot of a voter that is still looking for a leader.
     private mutating func countLooking(_ ballot: Ballot, from server: ServerID, now: Instant) {
         guard case .looking(var looking) = phase, configuration.isVoter(options.myID) else { return }
         // A zxid of -1 says that there is no database.
@@ -67,7 +70,7 @@ extension ElectionMachine {
         if isNewRound || isBetter {
             broadcast()
         } else if !looking.told.contains(server) {
-            // What was sent before the other one was looking, it did not count.
+            // Resend this server's vote, because the sender ignored votes that arrived before it began looking.
             looking.told.append(server)
             phase = .looking(looking)
             send(looking.proposal, round: round, state: .looking, to: server)
@@ -75,7 +78,7 @@ extension ElectionMachine {
         considerEnd(now: now)
     }
 
-    /// A voter that is settled says whom it follows, or that it leads.
+    /// Counts the ballot of a voter that already follows or leads.
     private mutating func countSettled(_ ballot: Ballot, from server: ServerID, now: Instant) {
         guard case .looking(var looking) = phase else { return }
         if ballot.round == round { looking.ballots[server] = ballot }
@@ -89,7 +92,8 @@ extension ElectionMachine {
         {
             return decide(ballot.vote, round: round, now: now)
         }
-        // One that votes with borrowed files must not complete the quorum of a leader that lacks what it has heard of.
+        // A server that votes with copied files must not complete the quorum of a leader that is behind the newest
+        // known history.
         guard !hearsay.isStrict || hearsay.allows(ballot.vote) else { return }
         if isQuorum({ settled[$0]?.agreesSettled(with: ballot) == true }), leads(ballot, in: settled),
             mayFollow(ballot.vote.leader, now: now)
@@ -98,11 +102,13 @@ extension ElectionMachine {
         }
     }
 
-    /// A leader that only needs this server to have a quorum, if nobody else has found one until now.
+    /// Returns the ballot of an elected leader that lacks only this server for a quorum, if no other candidate has a
+    /// quorum.
     ///
-    /// It was elected in a round that this server has left, for want of a connection. It would wait for this server, and
-    /// this server for others, until `initLimit` has passed. Not for one that this server is ahead of: it would be sent
-    /// away. A server that reaches no quorum cannot hear of the leader's other followers, and takes its word for them.
+    /// Such a leader was elected in a round that this server left because a connection was missing. Without this rule
+    /// both would wait until `initLimit` expires. A leader whose log is behind this server's is skipped, because it
+    /// would reject this server. A server that cannot reach a quorum cannot hear the leader's other followers, so it
+    /// trusts the leader's claim.
     func leaderInNeed(_ looking: Looking) -> Ballot? {
         guard configuration.isVoter(options.myID), looking.finalAt == nil, !hasForgotten else { return nil }
         let settled = looking.settled
@@ -118,15 +124,17 @@ extension ElectionMachine {
         return best
     }
 
-    /// Whether the leader that a ballot names says so itself; this server only if it is in the same round.
+    /// Whether the ballot's leader itself confirms that it leads. If the ballot names this server, it must be from the
+    /// current round.
     private func leads(_ ballot: Ballot, in box: BallotBox) -> Bool {
         let leader = ballot.vote.leader
         return leader == options.myID ? ballot.round == round : box[leader]?.state == .leading
     }
 
-    /// Ends the election when a quorum supports the proposal: at once if no better vote can come, else after a while.
+    /// Ends the election when a quorum supports the proposal: at once if no better vote can arrive, otherwise after a
+    /// short wait.
     mutating func considerEnd(now: Instant) {
-        // Whoever stands aside proposes nobody at first.
+        // A server that is not a candidate starts with the empty proposal, which cannot win.
         guard case .looking(var looking) = phase, configuration.isVoter(options.myID), looking.proposal != .none,
             !hasForgotten
         else {
@@ -158,19 +166,21 @@ extension ElectionMachine {
         phase = .looking(looking)
     }
 
-    /// Whether a vote of this server cannot come, or would not matter.
+    /// Whether `server` is unreachable or has weight 0, so that its vote is not worth waiting for.
     private func isOutOfReach(_ server: ServerID) -> Bool {
         isKnownUnreachable(server) || configuration.isVoter(server) && configuration.weight(of: server) == 0
     }
 
-    /// How long a supported proposal waits: three times as long as the election took so far, within bounds.
+    /// How long a proposal with a quorum waits for better votes: three times the duration of the election so far,
+    /// within bounds.
     ///
-    /// Where votes come quickly the missing ones are late for another reason than the network.
+    /// If votes arrive quickly, the network is not what delays the missing ones, so a long wait would not help.
     private func finalWait(since start: Instant, now: Instant) -> Int64 {
         let most = options.finalizeWaitMilliseconds
         let least = min(Self.leastFinalWaitMilliseconds, most)
         let elapsed = max(0, now.milliseconds(since: start))
-        // The voter that is missing may be the only one that knows of a history, or that a change is in force.
+        // Wait the full time if this server lacks data or a reconfiguration is pending. The missing voter may be the
+        // only one that has data, or that knows that the reconfiguration was committed.
         return elapsed > most / 3 || memory != .whole || voters != configuration.voters ? most : max(least, elapsed * 3)
     }
 }

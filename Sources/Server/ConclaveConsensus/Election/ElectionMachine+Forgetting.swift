@@ -1,47 +1,54 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Elections for a server that may have lost what it has acknowledged or promised. It does not vote, and follows only a leader
-/// that has a quorum without it.
+/// Election rules for a server that may have lost its acknowledged transactions or promised epochs. Such a server does
+/// not vote, and follows only a leader that has a quorum without it.
 ///
-/// - Source: Michael, Ports, Sharma, Szekeres: Recovering Shared Objects Without Stable Storage (DISC 2017), for the promise
-///   that outlives the server that gave it.
+/// - Source: Michael, Ports, Sharma, Szekeres: Recovering Shared Objects Without Stable Storage (DISC 2017), on
+///   promises that others still rely on after their sender has forgotten them.
 extension ElectionMachine {
     package enum Memory: Equatable, Sendable {
         case whole
-        /// It votes as long as nobody has a history: that is how an ensemble begins.
+        /// The server is empty, and votes only until it hears of a server with data. This is how an ensemble
+        /// bootstraps.
         case empty
-        /// It has nothing, and votes whatever it hears.
+        /// The server is empty, and votes even if other servers have data.
         case new
-        /// It has the files of another server. It votes once it knows how far all others are, and for nobody who has less.
+        /// The server runs on files copied from another server. It votes once it knows every other voter's last zxid,
+        /// and never for a candidate that is behind any of them.
         case borrowed
-        /// - Parameter hadHistory: whether its own disk shows that. Empty servers that hear of it do not begin a new ensemble.
+        /// The server has lost data.
+        /// - Parameter hadHistory: whether its disk shows that it once had data. Empty servers that learn this do not
+        ///   bootstrap a new ensemble.
         case lost(hadHistory: Bool)
     }
 
-    /// Nobody tells such a server when the others have found a leader, so it keeps asking.
+    /// The longest resend interval of a server that has lost data. It must poll, because it is not notified when the
+    /// others elect a leader.
     static let forgetfulResendMilliseconds: Int64 = 500
 
     package var hasForgotten: Bool { memory != .whole && memory != .empty && memory != .new }
 
-    /// What this server has to show for itself. A zxid of -1 counts for nobody, Apache's servers included.
+    /// Returns the vote that this server may cast for itself. After data loss the vote has zxid -1, which all servers
+    /// ignore, including Apache's.
     func credited(_ own: Vote) -> Vote {
         guard hasForgotten else { return own }
         return Vote(
             leader: options.myID, zxid: QuorumPacket.noZxid, peerEpoch: memory == .lost(hadHistory: false) ? 0 : 1)
     }
 
-    /// What goes with each of its messages.
+    /// The description of this server's history that is attached to each of its votes.
     var greeting: HistoryGreeting? {
         var greeting = greetings.own
         greeting?.lastWrite = greetings.lastWrite
-        // It goes with the votes that this server hands on.
+        // Pass on that a single voter wrote the history, because this server may relay the vote for that voter.
         if hearsay.hadOneVoter { greeting?.hadOneVoter = true }
         if memory == .borrowed || memory == .whole { greeting?.end = hearsay.ownVote.end }
         return greeting
     }
 
-    /// Takes from a voter's message what matters to a server that is not whole.
+    /// Learns from a voter's message whether the ensemble has data. This matters only while this server's data are not
+    /// known to be intact.
     mutating func weigh(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         guard memory != .whole, isVoter(server) else { return }
         if notification.state != .leading { hearsay.noteNotLeading(server) }
@@ -52,7 +59,7 @@ extension ElectionMachine {
         guard memory != .borrowed, memory != .whole else { return }
         hearsay.noteHistory(in: notification)
         if notification.greeting?.hadOneVoter == true { return hearsay.hadOneVoter = true }
-        // Only a server that has served stands aside.
+        // A vote without a candidate also proves that there are data, because only a server that has served sends one.
         let hasHistory = notification.peerEpoch > 0 || notification.leader == Vote.none.leader
         guard memory == .empty, hasHistory, !hasWitness else { return }
         (memory, hearsay.hadOneVoter) = (.lost(hadHistory: false), false)
@@ -60,12 +67,13 @@ extension ElectionMachine {
         begin(looking.own, now: now)
     }
 
-    /// Whether a message comes from a server that continues alone, while this server's list lets the other voters decide
-    /// without it. Following that leader would give both sides one history, which each could then continue by itself.
+    /// Whether a message comes from a server that continues alone, while this server's list lets the other voters
+    /// decide without it. Following that leader would give both sides one history, which each could then continue by
+    /// itself.
     mutating func refusesLoneLeader(_ notification: ElectionNotification, from server: ServerID) -> Bool {
         guard case .looking = phase, notification.greeting?.ancestors.isEmpty == false,
             configuration.isVoter(options.myID), isQuorum({ $0 != server }),
-            // A list that cannot be read is reported where it would be adopted.
+            // A malformed server list is ignored here. The code that adopts configurations reports it.
             let list = try? EnsembleConfiguration(text: String(decoding: notification.configuration, as: UTF8.self)),
             list.voters == [server]
         else { return false }
@@ -85,7 +93,8 @@ extension ElectionMachine {
         return voters == configuration.voters && peers.contains { peer in !isQuorum { $0 != peer.id } }
     }
 
-    /// With everybody here and nobody leading, the furthest history is all there is, whose files it lies in.
+    /// Lets a server with copied files vote once every other voter is looking and has reported its last zxid. No newer
+    /// history than the newest reported one can then exist.
     mutating func considerVoting(now: Instant) {
         guard memory == .borrowed, configuration.isVoter(options.myID),
             peers.allSatisfy({ hearsay.hasShownEnd($0.id) })
@@ -95,7 +104,8 @@ extension ElectionMachine {
         begin(hearsay.ownVote, now: now)
     }
 
-    /// Whether a proposal has all that this server has heard of.
+    /// Whether the proposed candidate has the history that this server has heard of. If not, a warning may be logged
+    /// once.
     mutating func mayElect(_ proposal: Vote) -> Bool {
         if hearsay.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
@@ -106,8 +116,8 @@ extension ElectionMachine {
         return false
     }
 
-    /// Until when a new history is not begun: a voter that is there and has not been heard may have one. `nil` if there is no
-    /// reason to wait. A connection that says nothing for as long as a dial may take counts as none.
+    /// Returns until when to delay electing an empty candidate, because a voter that has not been heard yet may have
+    /// data; `nil` for no delay. A voter that stays silent for the connect timeout counts as absent.
     func patience(before proposal: Vote, now: Instant) -> Instant? {
         guard memory != .whole, proposal.end <= .empty else { return nil }
         if beginsWithAllVoters, memory != .new, peers.contains(where: { !$0.hasSpoken }) { return .distantFuture }
@@ -116,12 +126,13 @@ extension ElectionMachine {
         return now < end ? end : nil
     }
 
-    /// Whether no other server can still count on a promise that this one has forgotten. Those that were heard not to lead do
-    /// not, nor those whom no quorum can have chosen, and nobody gathers promises for longer than `initLimit`.
+    /// Whether this server may follow `leader`, because no other candidate can still rely on a promise that this server
+    /// has forgotten. A candidate is ruled out if it was heard not to lead, if no quorum can have elected it, or after
+    /// `initLimit`, the longest time for which a candidate collects promises.
     mutating func mayFollow(_ leader: ServerID, now: Instant) -> Bool {
         guard hasForgotten else { return true }
         guard leader != options.myID else { return false }
-        // A tenth more, for clocks that go at different rates.
+        // Wait a tenth longer, to allow for clock drift.
         let end = (firstStart ?? now).advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.initMilliseconds / 10)
         let unheard = peers.map(\.id).first { server in

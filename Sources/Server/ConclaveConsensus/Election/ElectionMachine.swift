@@ -10,91 +10,94 @@ import ConclaveWire
 ///                            └─────────────────────────────────────────────────────────────────┘
 /// ```
 ///
-/// Safe whoever wins: a leader serves only after a quorum that is not ahead of it has promised it a new epoch. An
-/// election decides how soon that happens, so it may be quicker than the reference's; see the README of this module.
+/// Any outcome is safe, because a leader serves only after a quorum that is not ahead of it has promised it a new
+/// epoch. The election affects only how soon that happens, so it may decide sooner than Apache ZooKeeper's. The
+/// module's README lists the differences.
 package struct ElectionMachine: Sendable {
-    /// What is remembered of one election.
+    /// The state of an election in progress.
     struct Looking: Equatable, Sendable {
-        /// This server as a candidate.
+        /// This server's vote for itself.
         var own: Vote
         var proposal: Vote
-        /// What voters said in this round.
+        /// The voters' ballots in the current round.
         var ballots = BallotBox()
-        /// What settled servers said in whatever round.
+        /// The ballots of servers that already follow or lead, from any round.
         var settled = BallotBox()
-        /// Voters that heard the proposal after they were heard to look for a leader in this round.
+        /// The voters that were sent the current proposal after they were seen looking in this round.
         var told: [ServerID] = []
         var startedAt: Instant
         var resendAt: Instant
         var resendMilliseconds: Int64
-        /// When the proposal, which a quorum supports, is taken for final.
+        /// When the proposal, which a quorum supports, becomes final unless a better vote arrives.
         var finalAt: Instant?
     }
 
     enum Phase: Equatable, Sendable {
         case idle
         case looking(Looking)
-        /// The vote, the role taken and the round it was settled in.
+        /// The election is over. The ballot holds the winning vote, this server's role and the deciding round.
         case settled(Ballot)
     }
 
     /// What is known of the connection to another voter.
     struct Peer: Equatable, Sendable {
         let id: ServerID
-        /// `nil` until a connection came about or a try failed.
+        /// Whether the voter is reachable; `nil` until a dial has succeeded or failed.
         var isReachable: Bool?
-        /// It has shown whether it has a history, since this server's start.
+        /// Whether the voter has revealed, since this server started, whether it has data.
         var hasSpoken = false
-        /// The last try to connect to it has failed.
+        /// Whether the latest dial to the voter failed.
         var isAbsent = false
     }
 
-    /// How many servers that ask are remembered.
+    /// The limit on entries in `askers`.
     static let maximumAskers = 256
-    /// The least time between two answers to a server that is no voter: two servers of which each takes the other for
-    /// one could answer each other for ever (ZOOKEEPER-1807).
+    /// The minimum interval between replies to a non-voter. Two servers that each consider the other a non-voter could
+    /// otherwise answer each other forever (ZOOKEEPER-1807).
     static let answerGapMilliseconds: Int64 = 100
-    /// The least time a supported proposal waits for better ones while others may still vote.
+    /// The minimum time for which a proposal with a quorum waits for better votes, while other voters may still send
+    /// one.
     static let leastFinalWaitMilliseconds: Int64 = 20
-    /// How long a candidate that reaches no quorum waits for more connections.
+    /// How long a candidate that cannot reach a quorum waits for more connections before it withdraws.
     static let withdrawalMilliseconds: Int64 = 1_000
 
     let options: EnsembleOptions
     package private(set) var role: EnsembleMember.Role
     package private(set) var configuration: EnsembleConfiguration
-    /// A configuration that was proposed and not yet committed: its voters are asked, because they may know that it is in force.
+    /// A proposed configuration that is not known to be committed. Its voters get votes too, because they may know that
+    /// it was committed.
     package private(set) var pending: EnsembleConfiguration?
-    /// What messages carry.
+    /// The encoded configuration that is attached to every vote.
     var configurationText: [UInt8]
-    /// Voters of both configurations, sorted.
+    /// The voters of the current and the pending configuration, sorted.
     private(set) var voters: [ServerID]
-    /// Voters but this one, sorted.
+    /// The voters other than this server, sorted by id.
     private(set) var peers: [Peer]
-    /// A voter that nobody waits for until it is heard: the leader that fell silent.
+    /// The previous leader, which fell silent. The election does not wait for its vote unless it sends a message.
     private var silent: ServerID?
     /// The number of the election, the logical clock.
     package internal(set) var round: Int64 = 0
     var phase = Phase.idle
     /// When the last election ended.
     private var settledAt = Instant.start
-    /// Servers to be told once there is more to tell: no voters that asked while this one was looking, and everybody
-    /// who was answered before the new leader's epoch was known. Sorted, with the time of the last answer.
+    /// The servers to notify when the vote changes: non-voters that asked during the election, and servers that were
+    /// answered before the new epoch was known. The list is sorted by id.
     var askers: [(server: ServerID, answeredAt: Instant)] = []
     var actions: [ElectionAction] = []
-    /// Counts from the next start of an election.
+    /// Whether this server's data are intact. A change affects its vote from the next election on.
     package var memory = Memory.whole
-    /// Whether an empty server waits for every voter before it begins a history, also for absent ones: where a scheduler
-    /// replaces disks and starts servers, nobody makes sure that the one with the data comes first.
+    /// Whether an empty server waits for all voters, even unreachable ones, before it bootstraps an ensemble. A
+    /// scheduler that replaces disks and starts servers does not ensure that the server with the data starts first.
     package var beginsWithAllVoters = false
     var hearsay = Hearsay()
     var greetings = Greetings()
     private(set) var firstStart: Instant?
-    /// To the farthest voter; 0 where it is not known.
+    /// The round-trip time to the farthest voter; 0 if it is unknown.
     var roundTripMilliseconds: Int64 = 0
-    /// This server is no candidate for as long as it reaches no quorum.
+    /// Whether this server has withdrawn its candidacy until it can reach a quorum again.
     private(set) var hasWithdrawn = false
 
-    /// - Parameter role: what this server is where the configuration does not list it.
+    /// - Parameter role: this server's role if the configuration does not list it.
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, pending: EnsembleConfiguration? = nil,
         role: EnsembleMember.Role = .participant
@@ -109,7 +112,7 @@ package struct ElectionMachine: Sendable {
         listVoters()
     }
 
-    /// What to do, in this order; empty afterwards.
+    /// Returns and clears the pending actions, which the caller must perform in order.
     package mutating func takeActions() -> [ElectionAction] { exchange(&actions, with: []) }
 
     /// What this server is doing; `nil` before the first ``start(zxid:currentEpoch:lostLeader:standsAside:now:)``.
@@ -126,10 +129,10 @@ package struct ElectionMachine: Sendable {
         if case .settled(let ballot) = phase { ballot.vote.leader } else { nil }
     }
 
-    /// Those that have not accepted the last connection, and have made none since.
+    /// The voters whose latest dial failed and that have not connected since.
     package var absentVoters: [ServerID] { peers.filter { $0.isAbsent && $0.isReachable != true }.map(\.id) }
 
-    /// When ``tick(now:)`` is wanted.
+    /// When ``tick(now:)`` is due next.
     package var nextDeadline: Instant {
         guard case .looking(let looking) = phase else { return .distantFuture }
         return min(looking.resendAt, looking.finalAt ?? .distantFuture)
@@ -137,14 +140,14 @@ package struct ElectionMachine: Sendable {
 
     // MARK: Events
 
-    /// Looks for a leader, anew if it does already.
+    /// Starts an election, or restarts the one in progress.
     ///
     /// - Parameters:
     ///   - zxid: the last transaction in this server's log.
     ///   - currentEpoch: the epoch whose history that log holds.
-    ///   - lostLeader: the leader that was followed until now. Its connections may look alive although it hangs, so
-    ///     the election does not wait for its vote unless something is heard from it.
-    ///   - standsAside: this server votes for others and is no candidate itself, because it could not begin to lead soon.
+    ///   - lostLeader: the previous leader. Its connections may look alive although it hangs, so the election does not
+    ///     wait for its vote unless it sends a message.
+    ///   - standsAside: whether this server only votes for others, because it could not begin to lead soon.
     package mutating func start(
         zxid: Zxid, currentEpoch: Int64, lostLeader: ServerID? = nil, standsAside: Bool = false, now: Instant
     ) {
@@ -157,11 +160,12 @@ package struct ElectionMachine: Sendable {
         considerVoting(now: now)
     }
 
-    /// Takes a message; `server` is who opened the connection says it is.
+    /// Handles a vote. `server` is the id that the peer claimed for its connection.
     package mutating func received(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         guard phase != .idle, server != options.myID else { return }
         if server == silent { silent = nil }
-        // What it said between its first election and its first epoch may be sent again at any time, and shows nothing.
+        // A vote from between the sender's first election and its first epoch may be resent at any time, so it does not
+        // reveal whether the sender has data now.
         let isTelling = notification.state == .looking || notification.peerEpoch > 0
         if isTelling, let index = peers.firstIndex(where: { $0.id == server }) { peers[index].hasSpoken = true }
         let wasOfAnother = greetings.isOfAnotherHistory(server)
@@ -192,7 +196,7 @@ package struct ElectionMachine: Sendable {
         }
     }
 
-    /// Takes note that another server can or cannot be talked to.
+    /// Records that another server has become reachable or unreachable.
     package mutating func peerReachable(_ server: ServerID, _ isReachable: Bool, now: Instant) {
         guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
         let isNews = peers[index].isReachable != isReachable
@@ -209,7 +213,7 @@ package struct ElectionMachine: Sendable {
         if isReachable { considerEnd(now: now) } else { discount(server, now: now) }
     }
 
-    /// Takes note of how a try to connect has ended.
+    /// Records whether a dial to `server` succeeded.
     package mutating func dialled(_ server: ServerID, isThere: Bool, now: Instant) {
         guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
         peers[index].isAbsent = !isThere
@@ -236,8 +240,8 @@ package struct ElectionMachine: Sendable {
         if peers.contains(where: { $0.isReachable != true }) { actions.append(.connectAll) }
     }
 
-    /// Takes the epoch of the leader that this server follows or is, once it serves: so that servers that join at
-    /// different times are told the same.
+    /// Puts the leader's new epoch into this server's vote once it serves, so that servers that join at different times
+    /// receive the same vote.
     package mutating func updateVote(peerEpoch: Int64, now: Instant) {
         guard case .settled(var ballot) = phase else { return }
         ballot.vote.peerEpoch = peerEpoch
@@ -247,12 +251,12 @@ package struct ElectionMachine: Sendable {
         askers.removeAll()
     }
 
-    /// Takes the leader that a reconfiguration names, without an election.
+    /// Accepts the leader that a reconfiguration designates, without an election.
     package mutating func designate(leader: ServerID, zxid: Zxid, peerEpoch: Int64, now: Instant) {
         decide(Vote(leader: leader, zxid: zxid, peerEpoch: peerEpoch), round: round, now: now)
     }
 
-    /// Uses another configuration; an election under way begins anew if the servers changed.
+    /// Switches to another configuration. An election in progress restarts if the members changed.
     package mutating func reconfigured(
         _ configuration: EnsembleConfiguration, pending: EnsembleConfiguration?, now: Instant
     ) {
@@ -261,7 +265,8 @@ package struct ElectionMachine: Sendable {
         self.configuration = configuration
         self.pending = pending
         configurationText = Array(configuration.text.utf8)
-        // Who is removed goes on as a follower that nobody counts, and can be given a vote from there.
+        // A removed server continues as a non-voting follower, so that a later reconfiguration can make it a voter
+        // again.
         role = configuration.member(options.myID)?.role ?? (before.member(options.myID) == nil ? role : .participant)
         listVoters()
         greetings.forget { configuration.member($0) != nil || pending?.member($0) != nil }
@@ -269,16 +274,20 @@ package struct ElectionMachine: Sendable {
         if !isSame, case .looking(let looking) = phase { begin(looking.own, now: now) }
     }
 
-    // MARK: Parts of several events
+    // MARK: Shared helpers
 
-    /// The vote of a server that is no candidate. Empty servers take ``Vote/none`` for the sign of a history, so one that has none
-    /// only loses against all others. One that has data of its time as a standalone server must stay: nobody else has them.
+    /// Returns the vote of a server that does not want to be elected.
+    ///
+    /// Empty servers treat ``Vote/none`` as proof that the ensemble has data, so a server without data instead casts a
+    /// vote that loses to all others. A server with data from running standalone must remain a candidate, because no
+    /// other server has those data.
     private static func standingAside(_ own: Vote) -> Vote {
         if own.peerEpoch > 0 { return .none }
         return own.zxid == .zero ? Vote(leader: own.leader, zxid: .zero, peerEpoch: -1) : own
     }
 
-    /// A candidate that reaches no quorum can be elected by way of a server that does, but it can never lead.
+    /// Whether to give up the candidacy. A candidate that cannot reach a quorum may still be elected through a server
+    /// that relays its vote, but it could never lead.
     private func shouldWithdraw(from looking: Looking, now: Instant) -> Bool {
         guard !reachesQuorum, memory == .whole || looking.own.end == .empty, looking.own == hearsay.ownVote,
             Self.standingAside(looking.own) != looking.own, configuration.isVoter(options.myID)
@@ -287,7 +296,7 @@ package struct ElectionMachine: Sendable {
             && now.milliseconds(since: looking.startedAt) >= Self.withdrawalMilliseconds
     }
 
-    /// Whether this server and those that may be reachable decide.
+    /// Whether this server and the voters that are not known to be unreachable form a quorum.
     var reachesQuorum: Bool { isQuorum { server in !peers.contains { $0.id == server && $0.isReachable == false } } }
 
     /// Whether the other voters that are connected, and meet a condition, form a quorum without this server.
@@ -295,7 +304,7 @@ package struct ElectionMachine: Sendable {
         isQuorum { server in peers.contains { $0.id == server && $0.isReachable == true } && isSuitable(server) }
     }
 
-    /// What a server has said counts no longer.
+    /// Discards the ballots of a server that is unreachable or has a different history.
     private mutating func discount(_ server: ServerID, now: Instant) {
         guard case .looking(var looking) = phase else { return }
         let isGone = looking.ballots[server] != nil || greetings.isOfAnotherHistory(server)
@@ -303,11 +312,12 @@ package struct ElectionMachine: Sendable {
         looking.settled[server] = nil
         looking.told.removeAll { $0 == server }
         phase = .looking(looking)
-        // The votes for it that are under way must not elect it.
+        // If that server is the proposed leader, start a new round, so that votes in transit cannot elect it.
         if isGone, looking.proposal.leader == server { begin(looking.own, now: now) } else { considerEnd(now: now) }
     }
 
-    /// A server of another history is told of this one, and nothing else. Two that look do not answer each other for ever.
+    /// Ignores the vote of a server with a different history id, and replies so that it learns this server's id. While
+    /// this server is looking it replies only once, so that the two do not answer each other forever.
     private mutating func shun(
         _ server: ServerID, of id: HistoryID, _ notification: ElectionNotification, isNews: Bool, now: Instant
     ) {
@@ -320,7 +330,7 @@ package struct ElectionMachine: Sendable {
     /// Begins a new round with this server as its own candidate.
     mutating func begin(_ own: Vote, now: Instant) {
         let own = credited(own)
-        // Stops at the end instead of trapping: a round may come from another server.
+        // Saturate instead of trapping on overflow, because the round may have come from another server.
         round = round == .max ? .max : round + 1
         let looking = Looking(
             own: own, proposal: ownProposal(own), startedAt: now,
@@ -331,10 +341,10 @@ package struct ElectionMachine: Sendable {
         considerEnd(now: now)
     }
 
-    /// What this server votes for at first; nothing if it has no vote.
+    /// Returns this server's initial proposal, which is empty for a non-voter.
     func ownProposal(_ own: Vote) -> Vote { configuration.isVoter(options.myID) ? own : .none }
 
-    /// Sends the proposal to every other voter, and puts the own ballot in.
+    /// Sends the proposal to every other voter, and records this server's own ballot.
     mutating func broadcast() {
         guard case .looking(var looking) = phase else { return }
         if configuration.isVoter(options.myID) {
@@ -363,21 +373,21 @@ package struct ElectionMachine: Sendable {
         phase = .settled(
             Ballot(vote: vote, round: round, state: state, version: ElectionNotification.currentVersion))
         actions.append(.decided(leader: vote.leader, state: state))
-        // Those that voted may still wait for better votes; a leader that says so ends that.
+        // The voters may still be waiting for better votes. The leader's announcement ends that wait.
         if state == .leading { for voter in voted { sendState(to: voter) } }
         tellAskers(now: now)
     }
 
-    /// Sends the proposal again soon: something changed, so that the answers may be others than the last time.
+    /// Resets the resend backoff after a change, because the peers may now answer differently.
     ///
-    /// Without this a server that has waited long would ask no sooner than a minute after the others found a leader.
+    /// Otherwise a server that has waited for long could take up to a minute to notice that the others have a leader.
     func askSoon(_ looking: inout Looking, now: Instant) {
         looking.resendMilliseconds = options.electionMinimumMilliseconds
         looking.resendAt = min(looking.resendAt, now.advanced(byMilliseconds: options.electionMinimumMilliseconds))
     }
 
-    /// How long a leader that looks may not have heard of its election: as long as one of the reference waits for better
-    /// votes, again for its message, and the way there and back.
+    /// How long an elected server may still be looking without being faulty. This covers an Apache server's wait for
+    /// better votes, the same time again for its message, and one round trip.
     private var lateMilliseconds: Int64 {
         2 * max(0, min(options.finalizeWaitMilliseconds, .max / 4)) + roundTripMilliseconds
     }
@@ -386,11 +396,11 @@ package struct ElectionMachine: Sendable {
 
     private func isListed(_ server: ServerID) -> Bool { isVoter(server) || configuration.member(server) != nil }
 
-    /// Only the configuration in force elects. Servers that are about to join may not know that they have a vote. They follow
-    /// whom the others have found, and that leader needs both quorums before it serves.
+    /// Only the committed configuration elects, because joining servers may not know that they are voters. They follow
+    /// the leader that the others elect, which needs quorums of both configurations before it serves.
     func isQuorum(_ has: (ServerID) -> Bool) -> Bool { configuration.isQuorum(has) }
 
-    /// Whether a voter is known not to be connected, or not to say anything.
+    /// Whether a voter is disconnected, is the silent previous leader, or has a different history.
     func isKnownUnreachable(_ server: ServerID) -> Bool {
         server == silent || peers.contains { $0.id == server && $0.isReachable == false }
             || greetings.isOfAnotherHistory(server)

@@ -1,11 +1,11 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A server's part in elections as a whole: the votes and the connections they travel on.
+/// A server's complete election logic: the votes and the connections that carry them.
 ///
-/// Joins ``ElectionMachine`` and ``ElectionLinks``, so that nobody else has to carry messages between the two.
+/// It passes messages between ``ElectionMachine`` and ``ElectionLinks``, so that its caller does not have to.
 package struct Elector: Sendable {
-    /// What it asks of the server around it.
+    /// An action that the elector asks the server to perform.
     package enum Action: Equatable, Sendable {
         case link(LinkAction)
         /// See ``ElectionAction/decided(leader:state:)``.
@@ -33,8 +33,8 @@ package struct Elector: Sendable {
     private var actions: [Action] = []
 
     /// - Parameters:
-    ///   - role: what this server is where the configuration does not list it.
-    ///   - announcing: where this server listens for votes, as the others should dial it.
+    ///   - role: this server's role if the configuration does not list it.
+    ///   - announcing: the election addresses at which peers should dial this server.
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, pending: EnsembleConfiguration? = nil,
         role: EnsembleMember.Role = .participant, announcing: [PeerAddress] = [], now: Instant
@@ -44,10 +44,10 @@ package struct Elector: Sendable {
             options: options, configuration: configuration, pending: pending, announcing: announcing, now: now)
     }
 
-    /// What to do, in this order; empty afterwards.
+    /// Returns and clears the pending actions, which the caller must perform in order.
     package mutating func takeActions() -> [Action] { exchange(&actions, with: []) }
 
-    /// When ``tick(now:)`` is wanted.
+    /// When ``tick(now:)`` is due next.
     package var nextDeadline: Instant { min(machine.nextDeadline, links.nextDeadline) }
 
     /// See ``ElectionMachine/Memory``.
@@ -62,13 +62,13 @@ package struct Elector: Sendable {
     /// Keeps this server from electing a candidate that has no history.
     package mutating func awaitHistory() { machine.hearsay.needsHistory = true }
 
-    /// What this server says of its history.
+    /// The description of this server's history, including its id, that is attached to its votes.
     package var greeting: HistoryGreeting? {
         get { machine.greetings.own }
         set { machine.greetings.own = newValue }
     }
 
-    /// What another listed server last said of its history.
+    /// Returns the history description from another listed server's latest vote.
     package func greeting(of server: ServerID) -> HistoryGreeting? { machine.greetings.last(of: server) }
 
     /// Updates what this server's votes and pulses say about it.
@@ -76,10 +76,10 @@ package struct Elector: Sendable {
         (links.monitor.ownDelays, machine.greetings.lastWrite) = (delays, lastWrite)
     }
 
-    /// The id of a server that has a leader, if one was heard.
+    /// The history id of a peer that leads or follows, if such a peer has been heard.
     package var establishedID: HistoryID? { machine.greetings.establishedID }
 
-    /// What is known of the other servers.
+    /// The settings, round-trip times and delays of the other servers.
     package var monitor: PeerMonitor { links.monitor }
 
     /// The round trip to the farthest voter.
@@ -171,7 +171,8 @@ package struct Elector: Sendable {
         connect(now: now)
     }
 
-    /// Carries what one half asks of the other until both are content: a message causes messages only to the network.
+    /// Passes actions between the machine and the links until neither has any left. The loop ends because a received
+    /// vote causes only outgoing votes.
     private mutating func connect(now: Instant) {
         while true {
             let fromLinks = links.takeActions()
@@ -189,11 +190,12 @@ package struct Elector: Sendable {
         case .close(let link): actions.append(.link(.close(link, "the election connection is not used any more")))
         case .message(let notification, let server): machine.received(notification, from: server, now: now)
         case .repair(let message, let server):
-            // Its zxids stand for other transactions.
+            // Ignore repair messages from a server with a different history, whose zxids denote different transactions.
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
         case .pulse(let server):
             machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
-            // The elector records now that it has met this server, so that the next failover does not wait for that disk write.
+            // The elector records now that it has met this server, so that the next failover does not wait for that
+            // disk write.
             machine.greetings.own?.meet(server)
             actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)

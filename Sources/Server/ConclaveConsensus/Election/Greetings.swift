@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What this server and the listed ones say of their histories.
+/// The history descriptions (greetings) that this server and the other listed servers attach to their votes.
 struct Greetings: Sendable {
-    /// `nil` where ids are not used.
+    /// This server's greeting; `nil` if history ids are not used.
     var own: HistoryGreeting?
     var lastWrite: HistoryGreeting.LastWrite?
-    /// The last one of each server.
+    /// The latest greeting from each other server.
     private var heard: [(server: ServerID, greeting: HistoryGreeting, hasLeader: Bool)] = []
 
     mutating func hear(_ notification: ElectionNotification, from server: ServerID) {
@@ -18,7 +18,7 @@ struct Greetings: Sendable {
 
     mutating func forget(unless isListed: (ServerID) -> Bool) { heard.removeAll { !isListed($0.server) } }
 
-    /// The id in a greeting, if it is that of another history.
+    /// Returns the history id in `greeting` if it differs from this server's id.
     func rival(in greeting: HistoryGreeting?) -> HistoryID? {
         guard let id = own?.id, let theirs = greeting?.id, id != theirs else { return nil }
         return theirs
@@ -32,7 +32,8 @@ struct Greetings: Sendable {
         heard.contains { $0.server == server && rival(in: $0.greeting) != nil }
     }
 
-    /// Whether a server that has a leader, and so has forgotten nothing, says that it has never had to do with another.
+    /// Whether `server` reports that it has never been in contact with `other`. The report counts only if `server`
+    /// leads or follows, which shows that it has not lost data.
     func hasNeverMet(_ server: ServerID, _ other: ServerID) -> Bool {
         heard.contains { $0.server == server && $0.hasLeader && $0.greeting.met?.contains(other) == false }
     }

@@ -1,31 +1,33 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a server that is not sure of its own history has heard of the others', until it serves.
+/// What a server that cannot trust its own data has learned from votes about its peers' histories. It is reset when the
+/// server begins to serve.
 struct Hearsay: Sendable {
-    /// What its files hold.
+    /// The vote that this server's own files justify.
     var ownVote = Vote.none
-    /// Some server has acknowledged the whole history alone.
+    /// Whether a peer has reported that a single voter acknowledged the whole history.
     var hadOneVoter = false
-    /// A new history is not begun before a voter has been heard.
+    /// Whether bootstrapping a new ensemble is being delayed until a silent voter has been heard.
     var isAwaited = false
-    /// No candidate with less than the furthest history will do.
+    /// Whether a candidate must have at least the `furthest` history.
     var isStrict = false
-    /// No candidate without a history will do, even if none has been heard of.
+    /// Whether empty candidates are rejected, even if no peer has reported data.
     var needsHistory = false
     var hasToldOfWaiting = false
     var hasToldOfOtherList = false
     private var notLeading: [ServerID] = []
-    /// Voters that have said how far they are.
+    /// The voters that have reported their last epoch and zxid.
     private var shown: [ServerID] = []
-    /// The furthest of those.
+    /// The greatest epoch and zxid that any voter has reported.
     private(set) var furthest = HistoryGreeting.End.empty
 
     mutating func noteNotLeading(_ server: ServerID) { if !notLeading.contains(server) { notLeading.append(server) } }
 
     func wasNotLeading(_ server: ServerID) -> Bool { notLeading.contains(server) }
 
-    /// A server without a greeting is taken to propose nothing less than it has itself.
+    /// Records where a looking voter's history ends. If the vote has no greeting that says so, the candidate's position
+    /// serves as an upper bound.
     mutating func noteEnd(in notification: ElectionNotification, from server: ServerID) {
         let end = notification.greeting?.end ?? .init(epoch: notification.peerEpoch, zxid: notification.zxid)
         guard notification.state == .looking, end.zxid >= .zero else { return }
@@ -36,7 +38,8 @@ struct Hearsay: Sendable {
         if !shown.contains(server) { shown.append(server) }
     }
 
-    /// A server that has a leader, or has not yet noticed that it has lost its followers, shows that there is a history.
+    /// Records the position in the vote of a server that follows or believes that it leads. Such a vote proves that the
+    /// ensemble has data.
     mutating func noteHistory(in notification: ElectionNotification) {
         guard notification.state != .looking, notification.peerEpoch > 0, notification.zxid >= .zero else { return }
         furthest = max(furthest, .init(epoch: notification.peerEpoch, zxid: notification.zxid))
@@ -44,7 +47,7 @@ struct Hearsay: Sendable {
 
     func hasShownEnd(_ server: ServerID) -> Bool { shown.contains(server) }
 
-    /// Whether a candidate will do: none without a history if one was heard of.
+    /// Whether this server may vote for a candidate. An empty candidate is rejected once any peer has reported data.
     func allows(_ vote: Vote) -> Bool {
         isStrict ? vote.end >= furthest : furthest == .empty && !needsHistory || vote.end > .empty
     }

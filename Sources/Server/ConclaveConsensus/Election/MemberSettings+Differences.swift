@@ -1,13 +1,13 @@
 import ConclaveWire
 
 extension MemberSettings {
-    /// Where another server's settings differ from these in a way that users notice, each with its effect.
+    /// Describes each setting in which another server differs noticeably from this one, together with the effect.
     func differences(to other: MemberSettings) -> [String] {
         var found: [String] = []
         func compare(
             _ key: String, _ value: (MemberSettings) -> Int64, _ unit: String, by factor: Int64, _ effect: String
         ) {
-            // Larger numbers do not fit into a pulse.
+            // Clamp the local value, because the peer's value arrived in a 32-bit field.
             let (here, there) = (min(value(self), Int64(Int32.max)), value(other))
             guard here != there, max(here, there) >= factor * min(here, there) else { return }
             found.append("\(key) is \(there) \(unit) there and \(here) \(unit) here: \(effect)")

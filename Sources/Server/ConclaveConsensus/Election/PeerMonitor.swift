@@ -1,17 +1,21 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What pulses tell of the listed servers: their settings, their distance, their delays, and whether they still answer.
+/// Tracks the listed servers' settings, round-trip times, delays and liveness through pulses, which are heartbeats on
+/// the election port.
 ///
-/// Every new connection gets one question. A server that has shown that it knows pulses gets one every two seconds.
+/// Every new connection gets one pulse request. A server that has shown that it supports pulses gets one every two
+/// seconds.
 package struct PeerMonitor: Sendable {
     private struct Peer: Sendable {
         let id: ServerID
-        /// `nil` until a pulse has come on the present connection.
+        /// The peer's settings; `nil` until a pulse has arrived on the current connection.
         var settings: MemberSettings?
-        /// The settings that have been compared with the own ones.
+        /// The peer's settings when they were last compared with this server's, so that a difference is logged only
+        /// once.
         var compared: MemberSettings?
-        /// The latest round trips. The shortest counts: the others have waited for something besides the network.
+        /// The latest round-trip times. The shortest is used, because longer samples include delays other than the
+        /// network's.
         var roundTrips: [Int64] = []
         var nextQuestion = Instant.distantFuture
         var owesAnswer = false
@@ -21,22 +25,22 @@ package struct PeerMonitor: Sendable {
 
     static let periodMilliseconds: Int64 = 2_000
     private static let sampleCount = 4
-    /// Twice that of a geostationary satellite. What takes longer is a pause.
+    /// The cap on a sample, twice the round trip over a geostationary satellite. Anything longer is a process pause.
     private static let longestRoundTripMilliseconds: Int64 = 1_200
-    /// For how long a leader that has stepped down for lack of processor time keeps the next ones from doing so.
+    /// How long after a leader has stepped down for CPU starvation its successors refrain from doing the same.
     private static let starvationMemoryMilliseconds: Int64 = 600_000
 
     private let own: MemberSettings?
     private var peers: [Peer] = []
     private var starvedUntil = Instant.start
-    /// What this server reports in its answers.
+    /// The disk and CPU delays that this server reports in its pulse replies.
     var ownDelays: PeerPulse.Delays?
 
     init(_ own: MemberSettings?) { self.own = own }
 
-    // MARK: Questions
+    // MARK: Queries
 
-    /// `nil` for a server that knows no pulses, or has not sent one yet.
+    /// Returns a server's settings; `nil` if it does not support pulses or has not sent one yet.
     package func settings(of server: ServerID) -> MemberSettings? { peers.first { $0.id == server }?.settings }
 
     /// The delays in a server's latest answer, and when that answer was asked for; `nil` if it reports none.
@@ -44,12 +48,12 @@ package struct PeerMonitor: Sendable {
         peers.first { $0.id == server }?.report
     }
 
-    /// 0 where nothing is known.
+    /// Returns the round-trip time to a server; 0 if it is unknown.
     package func roundTripMilliseconds(to server: ServerID) -> Int64 {
         peers.first { $0.id == server }.map(Self.roundTrip) ?? 0
     }
 
-    /// The longest round trip to one of these servers.
+    /// Returns the longest round-trip time among the servers that match the predicate.
     package func roundTripMilliseconds(toFarthest isMeant: (ServerID) -> Bool) -> Int64 {
         peers.reduce(0) { isMeant($1.id) ? max($0, Self.roundTrip($1)) : $0 }
     }
@@ -71,7 +75,7 @@ package struct PeerMonitor: Sendable {
         return answer
     }
 
-    /// Whatever runs at the other end of the next connection may be another release.
+    /// Resets a peer's state when its connection ends, because the peer may come back with another release.
     mutating func lost(_ server: ServerID) {
         guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
         (peers[index].settings, peers[index].nextQuestion) = (nil, .distantFuture)
@@ -84,7 +88,7 @@ package struct PeerMonitor: Sendable {
         starvedUntil = now.advanced(byMilliseconds: Self.starvationMemoryMilliseconds)
     }
 
-    /// - Returns: what is to be sent back, and how the server's settings differ if that is news.
+    /// - Returns: the pulse to send back, and any differences in the peer's settings that have not been reported yet.
     mutating func received(
         _ pulse: PeerPulse, from server: ServerID, now: Instant
     ) -> (reply: PeerPulse?, differences: [String]) {
@@ -104,11 +108,11 @@ package struct PeerMonitor: Sendable {
         peers[index].report = pulse.delays.map { ($0, pulse.stamp) }
         let sample = min(now.milliseconds(since: pulse.stamp), Self.longestRoundTripMilliseconds)
         peers[index].roundTrips = peers[index].roundTrips.suffix(Self.sampleCount - 1) + [sample]
-        // The first answer may have waited for the server's start.
+        // Take a second sample at once, because the first reply may have been delayed by the peer's startup.
         return (peers[index].roundTrips.count < 2 ? question(now: now) : nil, differences)
     }
 
-    /// The servers that are to be asked now, and whether each has left the question before unanswered.
+    /// Returns the servers that are due for a pulse request, and whether each left the previous request unanswered.
     mutating func takeDue(now: Instant) -> [(server: ServerID, isSilent: Bool)] {
         var due: [(server: ServerID, isSilent: Bool)] = []
         for index in peers.indices where peers[index].nextQuestion <= now {

@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A candidate for the lead, with what speaks for it.
+/// A candidate for leader, with the log position by which candidates are ranked.
 package struct Vote: Equatable, Sendable {
     package var leader: ServerID
     /// The candidate's last logged transaction.
     package var zxid: Zxid
-    /// The candidate's current epoch, that of the history it holds.
+    /// The epoch of the last leader whose history the candidate has adopted.
     package var peerEpoch: Int64
 
     package init(leader: ServerID, zxid: Zxid, peerEpoch: Int64) {
@@ -15,14 +15,14 @@ package struct Vote: Equatable, Sendable {
         self.peerEpoch = peerEpoch
     }
 
-    /// What servers without a vote propose; it loses every comparison and counts for nobody.
+    /// The vote without a candidate, which non-voters send. It loses every comparison and is never counted.
     package static let none = Vote(
         leader: ServerID(rawValue: .min), zxid: Zxid(rawValue: .min), peerEpoch: .min)
 
-    /// Whether this candidate is to be preferred: newer epoch, then longer history, then greater id.
+    /// Whether this candidate ranks higher: by newer epoch, then greater zxid, then greater id.
     ///
-    /// A candidate of weight 0 never is; unlike in the reference, every other one is preferred to it, so that a server
-    /// of weight 0 with the longest history does not hold on to itself.
+    /// A candidate of weight 0 never ranks higher. Unlike in Apache ZooKeeper, every other candidate beats it, so that
+    /// a server of weight 0 with the longest log does not keep voting for itself.
     func beats(_ other: Vote, in configuration: EnsembleConfiguration) -> Bool {
         guard configuration.weight(of: leader) > 0 else { return false }
         guard configuration.weight(of: other.leader) > 0 else { return true }
@@ -32,12 +32,12 @@ package struct Vote: Equatable, Sendable {
     }
 }
 
-/// What one server said last.
+/// A server's latest vote, with its round and state.
 struct Ballot: Equatable, Sendable {
     var vote: Vote
     var round: Int64
     var state: PeerState
-    /// The version of the message, 0 for servers older than configurations in votes.
+    /// The version of the message format; 0 for old releases whose votes carry no configuration.
     var version: Int32
 
     init(vote: Vote, round: Int64, state: PeerState, version: Int32) {
@@ -54,17 +54,18 @@ struct Ballot: Equatable, Sendable {
         version = notification.version
     }
 
-    /// Whether both are for the same candidate in the same round, for the votes of one round.
+    /// Whether two ballots support the same candidate in the same round.
     ///
-    /// Those of settled servers need only name the same leader: its epoch changes when it starts to serve.
+    /// Ballots of servers that already follow or lead need only name the same leader, because its epoch changes when it
+    /// starts to serve.
     func agreesInRound(with other: Ballot) -> Bool {
         guard state != .looking, other.state != .looking else { return vote == other.vote && round == other.round }
         return vote.leader == other.vote.leader
     }
 
-    /// Whether both name the same leader of the same epoch, for the votes of servers that are settled already.
+    /// Whether the ballots of two servers that already follow or lead name the same leader and epoch.
     ///
-    /// Round and zxid differ between servers that joined at different times (ZOOKEEPER-1732).
+    /// Round and zxid are ignored, because they differ between servers that joined at different times (ZOOKEEPER-1732).
     func agreesSettled(with other: Ballot) -> Bool {
         guard vote.leader == other.vote.leader else { return false }
         return (version > 0) != (other.version > 0) || vote.peerEpoch == other.vote.peerEpoch

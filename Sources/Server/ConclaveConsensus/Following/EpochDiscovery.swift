@@ -7,7 +7,8 @@ struct EpochDiscovery: Sendable {
 
     let acceptedEpoch: Int64
     let currentEpoch: Int64
-    /// In this epoch the leader has told this server to cut its history where it cannot be cut.
+    /// The epoch in which this learner requests a snapshot, because it could not use the DIFF or TRUNC that the leader
+    /// sent.
     private let wantsSnapshotIn: Int64?
     /// The leader's epoch; 0 before it is known.
     private(set) var epoch: Int64 = 0
@@ -20,21 +21,23 @@ struct EpochDiscovery: Sendable {
 
     var wantsSnapshot: Bool { wantsSnapshotIn == epoch }
 
-    /// LEADERINFO.
+    /// Decides how to answer the epoch that the leader offers in LEADERINFO.
     mutating func offered(_ epoch: Int64, _ info: LeaderInfo, to role: EnsembleMember.Role) -> Answer {
         (self.epoch, leaderConfirmsSessions, leaderKnowsIDs) = (epoch, info.confirmsSessions, info.history != nil)
         if epoch > acceptedEpoch { return .promise }
-        // The promise may have been counted already, by this leader or another; it does not count again.
+        // This leader or another may have counted the promise for this epoch already, so it must not count again.
         if epoch == acceptedEpoch { return .followWithoutPromise }
-        // An observer's promise counts for nobody: it may follow where it has no history of a later epoch.
+        // No leader relies on an observer's promise, so an observer may follow an older epoch unless it has history
+        // from a later one.
         return role == .observer && epoch >= currentEpoch ? .followWithoutPromise : .refuse
     }
 
-    /// ACKEPOCH. Only a new promise of a server with all its data counts for the leader's quorum.
+    /// Builds ACKEPOCH. Only a new promise from a server with intact data counts towards the leader's quorum.
     func acknowledgement(lastZxid: Zxid, claim: HistoryClaim?, hasForgotten: Bool) -> QuorumPacket {
         var ack = AckEpoch(currentEpoch: epoch > acceptedEpoch && !hasForgotten ? currentEpoch : nil)
         if leaderKnowsIDs { ack.history = claim }
-        // Whoever has nothing is sent everything. That it has a history was said, and counted, over the connection before.
+        // Reporting no zxid makes the leader send a snapshot. The real zxid was reported and counted on the previous
+        // connection.
         return QuorumPacket(.ackEpoch, zxid: wantsSnapshot ? QuorumPacket.noZxid : lastZxid, data: ack.data)
     }
 }

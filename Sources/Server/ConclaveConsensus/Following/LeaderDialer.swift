@@ -1,20 +1,20 @@
 import ConclaveCore
 
-/// When a learner dials its leader again, and when it gives up.
+/// Decides when a learner redials its leader, and when it gives up.
 ///
-/// A leader that was elected this moment may not listen yet, so the first tries follow each other closely. Together
-/// they take as long as the reference's, which lie ``EnsembleOptions/connectRetryMilliseconds`` apart, and as long as
-/// a leader of the reference waits for better votes when this server has decided already.
+/// A newly elected leader may not be listening yet, so the first retries follow each other quickly. The total duration
+/// equals that of Apache ZooKeeper's retries, which are ``EnsembleOptions/connectRetryMilliseconds`` apart, plus the
+/// time for which an Apache leader may still wait for better votes.
 struct LeaderDialer: Sendable {
-    /// However long the options say; bounds the arithmetic, too.
+    /// Caps the configured retry interval, which also prevents overflow.
     private static let longestRetryMilliseconds: Int64 = 60_000
 
     let deadline: Instant
     private(set) var failures = 0
     private var waitedMilliseconds: Int64 = 0
-    /// A connection was closed before the leader said anything.
+    /// Whether a connection has closed before the leader sent anything.
     private var hasBeenTurnedAway = false
-    /// While this one waits for its first word, the leader was heard to look for one.
+    /// Whether the leader was seen voting in an election while this learner waited for its first packet.
     private var leaderWasLooking = false
 
     init(_ options: EnsembleOptions, now: Instant) {
@@ -37,7 +37,8 @@ struct LeaderDialer: Sendable {
         return leaderWasLooking
     }
 
-    /// The leader looks for one, and has said nothing on its connection. Returns whether to give up.
+    /// Records that the leader is voting in an election and has sent nothing on its connection. Returns whether to give
+    /// up.
     mutating func leaderIsLooking() -> Bool {
         leaderWasLooking = true
         return hasBeenTurnedAway

@@ -1,29 +1,31 @@
 import ConclaveCore
 
-/// A learner's side of the heartbeats: it counts those of its leader that stay away, and knows when to give a sign of life itself.
+/// A learner's failure detector. It counts the leader's missed heartbeats, and schedules the learner's own heartbeats.
 struct LeaderWatch: Sendable {
     /// The time between two heartbeats of the leader; 0 if it promises none.
     var beatMilliseconds: Int64 = 0
-    /// The leader answers pulses, so it can be watched while it has nothing to say on the quorum port.
+    /// Whether the leader answers pulses on the election port, so that it can be monitored while the quorum port is
+    /// silent.
     var answersPulses = false
     private var missedBeats = 0
-    /// When the leader was heard, or the last beat stayed away.
+    /// When the leader was last heard, or when the last missed heartbeat was counted.
     private var countedAt: Instant
     private var answeredAt: Instant
-    /// The last byte on the quorum port, or the end of work that kept this server from listening.
+    /// When the last byte arrived on the quorum port, or when this server finished work that kept it from reading.
     private(set) var silentSince: Instant
     /// Nothing is read from the connection at the moment, because the disk is behind.
     private(set) var isPaused = false
 
     init(now: Instant) { (countedAt, answeredAt, silentSince) = (now, now, now) }
 
-    /// When the next heartbeat is missing.
+    /// Returns the time at which the next heartbeat counts as missed.
     func nextBeat(isServing: Bool) -> Instant {
         guard beatMilliseconds > 0, isServing || answersPulses else { return .distantFuture }
         return countedAt.advanced(byMilliseconds: beatMilliseconds)
     }
 
-    /// When the leader must hear of this learner although no PING has come: it may be behind a long packet, or not be read.
+    /// When the learner must send a heartbeat although no PING has arrived. The PING may be queued behind a long
+    /// packet, or reading may be paused.
     var nextSignOfLife: Instant {
         beatMilliseconds > 0 ? answeredAt.advanced(byMilliseconds: 2 * beatMilliseconds) : .distantFuture
     }
@@ -43,7 +45,7 @@ struct LeaderWatch: Sendable {
 
     mutating func answered(now: Instant) { answeredAt = now }
 
-    /// - Returns: how many beats in a row have stayed away.
+    /// Counts a missed heartbeat, and returns how many have been missed in a row.
     mutating func missed(now: Instant) -> Int {
         (missedBeats, countedAt) = (missedBeats + 1, now)
         return missedBeats

@@ -1,58 +1,57 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a learner wants done, in this order.
+/// An action that ``LearnerMachine`` asks its caller to perform, in order.
 ///
-/// Orders to storage (`truncate`, `writeSnapshot`, `append`, the epochs) are carried out one after another; sends need
-/// not wait for them, because a send that depends on one is only made after the event that reports it.
+/// Storage actions (`truncate`, `writeSnapshot`, `append`, saving epochs) run one after another. Sends need not wait
+/// for them, because a send that depends on storage is emitted only after storage has reported completion.
 package enum LearnerAction: Equatable, Sendable {
     // MARK: Connection
 
     /// Dial the leader; ``LearnerMachine/connected(now:)`` or ``LearnerMachine/connectFailed(reason:now:)`` follows.
     case connect
-    /// Whole packets.
+    /// Send these bytes, which are complete packets, to the leader.
     case send([UInt8])
-    /// Send the leader a pulse; ``LearnerMachine/leaderPulsed(timeoutMilliseconds:now:)`` follows if it runs.
+    /// Send the leader a pulse on the election port. ``LearnerMachine/leaderPulsed(timeoutMilliseconds:now:)`` follows
+    /// if it replies.
     case askForPulse
 
     // MARK: Epochs
 
-    /// Write the promise to disk, then ``LearnerMachine/savedAcceptedEpoch(now:)``.
+    /// Write the promised epoch to disk, then call ``LearnerMachine/savedAcceptedEpoch(now:)``.
     case saveAcceptedEpoch(Int64)
-    /// Write the epoch to disk, then ``LearnerMachine/savedCurrentEpoch(now:)``. Everything that was ordered to be
-    /// appended before has been synced.
+    /// Write the current epoch to disk, then call ``LearnerMachine/savedCurrentEpoch(now:)``. The history that the
+    /// leader sent has been synced already.
     case saveCurrentEpoch(Int64)
 
-    /// Store what is known of the history's id, before whatever is stored next.
+    /// Store the history id (cluster id) and its status before any later write.
     case saveClaim(HistoryClaim)
 
-    // MARK: The leader's history in place of the own one
+    // MARK: Replacing the local history with the leader's
 
-    /// The next cut or snapshot takes away a part of the own history, which is to stay in files.
+    /// The next truncation or snapshot discards local transactions. Preserve them in separate files.
     case keep(Parting)
-    /// Cut the log behind a transaction and read tree and position from disk again, then
-    /// ``LearnerMachine/truncated(now:)``; or, if there is no history that ends there, leave everything as it is:
-    /// ``LearnerMachine/truncationFailed(now:)``.
+    /// Truncate the log after this zxid, reload the tree from disk, and call ``LearnerMachine/truncated(now:)``. If the
+    /// files cannot reproduce that state, change nothing and call ``LearnerMachine/truncationFailed(now:)``.
     case truncate(to: Zxid)
     /// Empty the tree; a snapshot follows.
     case beginSnapshot
-    /// More of the snapshot.
+    /// Load the next batch of snapshot records into the tree.
     case loadSnapshot(SnapshotBatch)
-    /// The tree holds everything up to a transaction; perhaps also parts of what follows it, see
+    /// The snapshot is complete up to `zxid`. It may also contain parts of later transactions; see
     /// ``digestsHold(after:)``.
     case endSnapshot(zxid: Zxid)
     /// Apply to the tree, without logging: the log still has the old history.
     case apply(Proposal)
-    /// Put the tree in place of the history on disk, as a snapshot at its last transaction, then
-    /// ``LearnerMachine/snapshotWritten(now:)``.
+    /// Replace the history on disk with a snapshot of the tree, then call ``LearnerMachine/snapshotWritten(now:)``.
     case writeSnapshot
-    /// The loaded snapshot may have been taken while it changed: transactions up to this one may have been in it in
-    /// part, so digests tell nothing before. Comes at most once after each snapshot.
+    /// Check digests only after this zxid, because the snapshot may be fuzzy and contain parts of the transactions up
+    /// to it. This action occurs at most once per snapshot.
     case digestsHold(after: Zxid)
 
     // MARK: History
 
-    /// Append to the log, sync soon, and keep until it is committed; a receipt follows by
+    /// Append the proposal to the log and keep it until it is committed. Report the sync with
     /// ``LearnerMachine/synced(_:now:)``.
     case append(Proposal)
     /// Apply everything appended up to here, synced or not.
@@ -60,44 +59,47 @@ package enum LearnerAction: Equatable, Sendable {
 
     // MARK: Configuration
 
-    /// The next ``commit(through:)`` ends with a change of the ensemble, under which this server leads.
+    /// The next ``commit(through:)`` ends with a reconfiguration, after which `leader` leads.
     case activates(leader: ServerID)
 
-    /// A configuration that will hold if its transaction is committed: what `.dynamic.next` files keep.
+    /// Record a proposed configuration, which takes effect if its transaction commits. It is stored in the
+    /// `.dynamic.next` file.
     case announced(EnsembleConfiguration)
-    /// This configuration holds from now on.
+    /// Use this configuration from now on.
     case adopt(EnsembleConfiguration)
 
     // MARK: Service
 
     /// The tree has the leader's state: serve clients, who may now use ``LearnerMachine/forward(_:identities:)``.
     case startServing(epoch: Int64)
-    /// The leader asks which sessions were heard of: ``LearnerMachine/answerPing(_:)``.
+    /// The leader has sent a PING. Report the recently active sessions with ``LearnerMachine/answerPing(_:)``.
     case pingReceived
-    /// No PING has been answered for a while: ``LearnerMachine/giveSignOfLife(_:)``.
+    /// No PING has arrived for a while. Send a heartbeat with ``LearnerMachine/giveSignOfLife(_:)``.
     case signOfLifeDue
-    /// The oldest forwarded sync is done: everything the leader had committed when it was forwarded has been ordered to
-    /// be committed above.
+    /// The oldest forwarded sync is complete. Earlier actions have committed everything that the leader had committed
+    /// when the sync was forwarded.
     case syncAnswered
-    /// Whether a session that was asked about by ``LearnerMachine/revalidate(_:timeoutMilliseconds:)`` lives.
+    /// The leader's reply to ``LearnerMachine/revalidate(_:timeoutMilliseconds:isPing:)``, which says whether the
+    /// session is alive.
     case revalidated(SessionID, Bool)
 
     // MARK: End
 
-    /// The history has no id, and is not the leader's: it needs one of its own. The end of the role comes next.
+    /// Assign a new id to the local history, which has none and is unrelated to the leader's. The role ends next.
     case nameHistory
-    /// The leader has another history. The end of the role comes next.
+    /// The leader has a different history id. The role ends next.
     case otherHistory(HistoryID)
-    /// The leader has named its successor, with the configuration that is adopted: instead of electing, follow that server, or
-    /// lead if it is this one. The end of the role comes next.
+    /// A reconfiguration has designated the next leader. Follow it without an election, or lead if it is this server.
+    /// The role ends next.
     case designated(ServerID)
-    /// Close the connection and dial the same leader again, with a machine that asks it for a snapshot. Nothing follows.
+    /// Close the connection and redial the same leader with a new machine that requests a snapshot. This is the last
+    /// action.
     case startOver(wantsSnapshotIn: Int64)
-    /// Close the connection, stop serving and elect again. Nothing follows.
+    /// Close the connection, stop serving and start an election. This is the last action.
     ///
-    /// Orders to storage that are under way must end first, and what was appended beyond the last commit counts as the
-    /// end of the own history in the next election.
-    /// - Parameter memoryIsStale: the tree holds what the disk does not; it must be read from disk again.
+    /// Storage work in progress must finish first. Uncommitted transactions in the log count as part of this server's
+    /// history in the election.
+    /// - Parameter memoryIsStale: whether the tree differs from the disk and must be reloaded.
     case lookAgain(reason: String, memoryIsStale: Bool)
     case log(ServerEvent)
 }

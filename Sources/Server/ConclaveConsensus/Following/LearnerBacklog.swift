@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a learner has received and not yet finished with: positions, and queues of zxids with their sizes.
+/// Tracks the transactions that a learner has received and not yet committed, synced or acknowledged.
 ///
 /// ```
 ///            committed            received
 /// ────────────────┼───────────────────┼──▶ zxids
-///                 │ uncommitted       │         from the leader, its decision is missing
+///                 │ uncommitted       │         received, and waiting for COMMIT
 ///        ┼────────┼───────────────────┼
 ///        │ unsynced (a tail of what was appended)
 ///        durable
@@ -19,14 +19,14 @@ struct LearnerBacklog: Sendable {
         let isAcknowledged: Bool
     }
 
-    /// The last transaction received, or contained in what was there before.
+    /// The zxid of the last transaction received, or initially the end of the learner's history.
     private(set) var received: Zxid
     private(set) var committed: Zxid
     private(set) var uncommitted = RingBuffer<Entry>()
     private(set) var uncommittedBytes = 0
-    /// Ordered to be appended, without a receipt yet.
+    /// The transactions that were handed to the log and are not synced yet.
     private(set) var unsynced = RingBuffer<Entry>()
-    /// Synced, but it is too early to say so.
+    /// The synced transactions whose ACK has not been sent yet.
     private(set) var unacknowledged = RingBuffer<Zxid>()
     /// Proposals that cannot be logged yet, because the log still has another history; a tail of ``uncommitted``.
     private(set) var held = RingBuffer<Proposal>()
@@ -36,26 +36,27 @@ struct LearnerBacklog: Sendable {
         committed = zxid
     }
 
-    /// Whether a transaction may come next: the counter goes on, or begins with 1 in a later epoch.
+    /// Whether `zxid` directly follows the last received zxid, either as the next counter or as counter 1 of a later
+    /// epoch.
     func isNext(_ zxid: Zxid) -> Bool {
         if zxid.epoch == received.epoch, received.rawValue >= 0 { return zxid.rawValue == received.rawValue &+ 1 }
         return zxid > received && zxid.counter == 1
     }
 
-    /// Takes a proposal that is logged at once.
+    /// Records a proposal that is logged at once.
     mutating func append(_ proposal: Proposal, isAcknowledged: Bool) {
         let entry = Entry(zxid: proposal.zxid, bytes: proposal.byteCount, isAcknowledged: isAcknowledged)
         enter(entry)
         logged(entry)
     }
 
-    /// Takes a proposal that is logged later, or never if its commit comes first.
+    /// Holds a proposal back from the log. If its commit arrives first, it is never logged.
     mutating func hold(_ proposal: Proposal, isAcknowledged: Bool) {
         enter(Entry(zxid: proposal.zxid, bytes: proposal.byteCount, isAcknowledged: isAcknowledged))
         held.append(proposal)
     }
 
-    /// Takes the held proposals out, now that they are being logged.
+    /// Removes and returns the held proposals, which the caller now logs.
     mutating func release() -> [Proposal] {
         let proposals = Array(held)
         for entry in uncommitted { logged(entry) }

@@ -6,57 +6,61 @@ import ConclaveWire
 /// ```
 /// connecting ─▶ discovering ─▶ promising ─▶ opening ─┬─ DIFF ──────────────────────▶ synchronising
 ///     ▲  │           │          (disk)               ├─ TRUNC ─▶ truncating (disk) ─▶    │
-///     └──┴───────────┘ again                                    └─ SNAP ──▶ receivingSnapshot ─▶    │
+///     └──┴───────────┘ again                         └─ SNAP ──▶ receivingSnapshot ─▶    │
 ///                                                                                        NEWLEADER
 ///               serving ◀─ UPTODATE ─ acknowledged ◀─ savingEpoch ◀─ securing ◀─ storingSnapshot
 ///                                                       (disk)        (disk)     (disk, SNAP only)
 /// ```
 ///
-/// What the leader sends before NEWLEADER is durable before the epoch is, and the epoch before NEWLEADER is
-/// acknowledged (ZOOKEEPER-3911, -4643, -4646). Anything that does not fit ends in
-/// ``LearnerAction/lookAgain(reason:memoryIsStale:)``, after which every event is ignored; a new connection is a new
-/// machine.
+/// The history that precedes NEWLEADER becomes durable before the epoch does, and the epoch before NEWLEADER is
+/// acknowledged (ZOOKEEPER-3911, -4643, -4646). Any protocol violation ends in
+/// ``LearnerAction/lookAgain(reason:memoryIsStale:)``, after which every event is ignored. Each attempt to follow uses
+/// a new machine.
 ///
-/// Source: `Learner`, `Follower` and `Observer` of the reference; Junqueira, Reed, Serafini: Zab (2011), phases 1 to 3.
+/// Source: Apache ZooKeeper's `Learner`, `Follower` and `Observer`; Junqueira, Reed, Serafini: Zab (2011), phases 1 to
+/// 3.
 package struct LearnerMachine: Sendable {
     enum Phase: Equatable {
         case connecting
         case waitingToConnect(until: Instant)
-        /// For LEADERINFO.
+        /// The learner waits for LEADERINFO.
         case discovering
         case promising
-        /// For DIFF, TRUNC or SNAP.
+        /// The learner waits for DIFF, TRUNC or SNAP.
         case opening
         case receivingSnapshot(zxid: Zxid)
         case truncating(to: Zxid)
-        /// Up to NEWLEADER, which must not come before what the opening packet has promised.
+        /// The learner receives transactions until NEWLEADER, which must not arrive before the zxid that the opening
+        /// packet announced.
         case synchronising(through: Zxid)
         case storingSnapshot
-        /// Until what came before NEWLEADER has been synced.
+        /// The learner waits until the transactions that preceded NEWLEADER are synced.
         case securing(through: Zxid)
         case savingEpoch
-        /// For UPTODATE.
+        /// The learner has acknowledged NEWLEADER and waits for UPTODATE.
         case acknowledged
         case serving
         case ended
     }
 
-    /// Bytes that may be waiting before the leader is given up: far more than it may have outstanding.
+    /// The limit on buffered or uncommitted bytes, above which the learner abandons its leader. A healthy leader stays
+    /// far below it.
     package static let maximumWaitingBytes = 256 << 20
     /// The simulator recognises this reason for leaving a leader, because no healthy ensemble may give it.
     package static let malformedPacketReason = "sent a malformed packet"
-    /// 48 KiB: an Apache leader takes no packet above its `jute.maxbuffer`, which may be small.
+    /// The number of sessions in one PING reply (48 KiB). An Apache leader rejects packets above its `jute.maxbuffer`,
+    /// which may be small.
     package static let touchesPerPacket = 4_096
     private static let turnedAway = "connections are accepted and then closed"
 
     package let options: EnsembleOptions
-    /// The end of the own history, which the leader is told.
+    /// The last zxid of the local history, which is reported to the leader.
     private let lastZxid: Zxid
-    /// This server has lost data: it supports nobody's history before it has the leader's. To be set before it connects.
+    /// Whether this server has lost data. It then counts towards no quorum until it has the leader's history.
     private let hasForgotten: Bool
-    /// `nil` where ids are not used. To be set before it connects.
+    /// The id, digest and committed point of the local history; `nil` if history ids are not used.
     private var own: OwnHistory?
-    /// What the leader has said of its history with its opening packet.
+    /// The description of the leader's history that came with its DIFF, TRUNC or SNAP.
     package private(set) var offer: HistoryOffer?
 
     private(set) var phase = Phase.connecting
@@ -64,7 +68,7 @@ package struct LearnerMachine: Sendable {
     private var discovery: EpochDiscovery
     private(set) var membership: LearnerMembership
     private var watch: LeaderWatch
-    /// Counts from the next packets on. Those beyond it wait for ``takeMore(now:)``.
+    /// Limits how much the next packets may commit at once. Further packets wait for ``takeMore(now:)``.
     package var commitStep = CommitStep.unlimited
     package private(set) var hasMoreToTake = false
 
@@ -73,22 +77,22 @@ package struct LearnerMachine: Sendable {
     private(set) var backlog: LearnerBacklog
     /// The history on disk is not the leader's: transactions go to memory until a snapshot replaces it.
     private var memoryIsStale = false
-    /// A snapshot was loaded and no PING has told yet how far it may reach.
+    /// Whether a possibly fuzzy snapshot was loaded, and no PING has yet given an upper bound for its contents.
     private var digestsAreVague = false
     private var pingZxid = Zxid.zero
 
     private var output = ByteWriter()
-    /// What was handed out last. The two buffers take turns, so that neither is allocated again.
+    /// The buffer that was last handed to the caller. It alternates with `output` to avoid allocations.
     private var lastOutput = ByteWriter()
     private var actions: [LearnerAction] = []
 
-    /// Dials at once.
+    /// Creates a learner whose first action is to dial the leader.
     ///
     /// - Parameters:
-    ///   - acceptedEpoch: as stored; never behind `currentEpoch`.
-    ///   - lastZxid: the newest transaction of the own log, all of which must be applied; -1 if there is no database.
-    ///   - wantsSnapshotIn: see ``LearnerAction/startOver(wantsSnapshotIn:)``; `nil` otherwise.
-    ///   - configuration: the one that holds.
+    ///   - acceptedEpoch: the promised epoch on disk, which is never less than `currentEpoch`.
+    ///   - lastZxid: the newest transaction in the local log, all of which must be applied; -1 if there is no database.
+    ///   - wantsSnapshotIn: the epoch from ``LearnerAction/startOver(wantsSnapshotIn:)``; otherwise `nil`.
+    ///   - configuration: the configuration in force.
     package init(
         options: EnsembleOptions, role: EnsembleMember.Role, leader: ServerID, acceptedEpoch: Int64,
         currentEpoch: Int64,
@@ -100,7 +104,8 @@ package struct LearnerMachine: Sendable {
         dialer = LeaderDialer(options, now: now)
         discovery = EpochDiscovery(accepted: acceptedEpoch, current: currentEpoch, wantsSnapshotIn: wantsSnapshotIn)
         membership = LearnerMembership(configuration, options: options, role: role, leader: leader)
-        // A leader's limits may be higher than this server's: what it has committed must be taken.
+        // Use the highest possible limit. The leader's limits may exceed this server's, and committed transactions must
+        // be accepted.
         packets = QuorumPacketDecoder(maximumBytes: Limits.entry.value)
         stream = SnapshotStreamDecoder(maximumFieldBytes: Limits.entry.value)
         backlog = LearnerBacklog(at: lastZxid)
@@ -112,24 +117,24 @@ package struct LearnerMachine: Sendable {
 
     package var role: EnsembleMember.Role { membership.role }
     package var leader: ServerID { membership.leader }
-    /// What NEWLEADER brought; adopted with UPTODATE.
+    /// The configuration that NEWLEADER carried. The learner adopts it at UPTODATE.
     package var announced: EnsembleConfiguration? { membership.announced }
     /// The leader's epoch; 0 before it is known.
     package var epoch: Int64 { discovery.epoch }
-    /// What the leader says of itself, see ``LeaderInfo``.
+    /// Whether the leader checks with a quorum before it confirms that a session is alive; see ``LeaderInfo``.
     package var leaderConfirmsSessions: Bool { discovery.leaderConfirmsSessions }
     /// Clients can be served.
     package var isServing: Bool { phase == .serving }
     /// A connection is being dialled.
     package var isConnecting: Bool { phase == .connecting }
-    /// The leader has not said a word on the quorum port.
+    /// Whether the leader's first packet, LEADERINFO, is still missing.
     package var hasNotReachedLeader: Bool { epoch == 0 }
-    /// Bytes of packets that are not looked at before the disk or the caller has done what they build on.
+    /// The size of the buffered packets that wait for the disk or for the next commit step.
     package var waitingBytes: Int { readsPackets && !hasMoreToTake ? 0 : packets.pendingBytes }
 
     // MARK: Output
 
-    /// Appends what is to be done since the last call.
+    /// Moves the pending actions to the end of `taken`.
     package mutating func takeActions(into taken: inout [LearnerAction]) {
         if output.count > 0 {
             if phase != .ended { actions.append(.send(output.bytes)) }
@@ -143,7 +148,7 @@ package struct LearnerMachine: Sendable {
 
     // MARK: Connecting
 
-    /// The connection to the leader stands.
+    /// The connection to the leader is established.
     package mutating func connected(now: Instant) {
         guard phase == .connecting else { return }
         phase = .discovering
@@ -153,7 +158,7 @@ package struct LearnerMachine: Sendable {
             info.leaseMilliseconds = Int32(clamping: options.leaseMilliseconds)
         }
         info.hasForgotten = hasForgotten
-        // Wraps for no epoch that a zxid can hold.
+        // The shift cannot overflow for any epoch that fits into a zxid.
         let zxid = Zxid(rawValue: discovery.acceptedEpoch << 32)
         send(role == .observer ? .observerInfo : .followerInfo, zxid: zxid, data: info.data)
     }
@@ -170,17 +175,18 @@ package struct LearnerMachine: Sendable {
         phase = .waitingToConnect(until: next)
     }
 
-    /// The connection is gone.
+    /// The connection to the leader has closed.
     ///
-    /// One that ends before the leader has said anything tells no more than one that could not be made: a relay in
-    /// between takes connections for a leader that does not listen yet. Unless the leader is known to lead no more.
+    /// A connection that closes before the leader has sent anything counts as a failed dial, because a proxy may accept
+    /// connections for a leader that is not listening yet. The learner retries unless the leader is known to be in an
+    /// election.
     package mutating func closed(now: Instant) {
-        // The leader's last words may name its successor.
+        // Process all buffered packets first, because the last of them may designate the next leader.
         commitStep = .unlimited
         takeMore(now: now)
         switch phase {
         case .connecting: connectFailed(reason: Self.turnedAway, now: now)
-        // The last try, which was reported already.
+        // This is the connection of the previous attempt, whose failure was counted already.
         case .waitingToConnect: break
         case .discovering where packets.pendingBytes == 0:
             if dialer.turnedAway() { fallthrough }
@@ -191,12 +197,13 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// The leader is heard to look for a leader itself.
+    /// A vote has arrived which shows that the leader is itself looking for a leader.
     ///
-    /// What it says on a working connection counts for more than a vote, which may have been under way for long. While it
-    /// has said nothing there, a vote decides what becomes of the attempt.
+    /// The vote may be old, so it is ignored once the leader has sent anything on the quorum connection. Before that,
+    /// the vote can end the attempt to follow.
     ///
-    /// - Parameter isLate: it does so although it had the time to hear of the votes that made it the leader.
+    /// - Parameter isLate: whether the leader is still looking although it has had time to receive the votes that
+    ///   elected it.
     package mutating func leaderIsLooking(isLate: Bool) {
         switch phase {
         case .connecting, .waitingToConnect: end("server \(leader) is looking for a leader itself")
@@ -211,7 +218,7 @@ package struct LearnerMachine: Sendable {
 
     // MARK: Receiving packets
 
-    /// Bytes have come from the leader, cut anywhere.
+    /// Handles bytes from the leader, which need not end at a packet boundary.
     package mutating func received(_ bytes: Span<UInt8>, now: Instant) {
         switch phase {
         case .connecting, .waitingToConnect, .ended: return
@@ -225,10 +232,10 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Takes the next ``commitStep``.
+    /// Processes the packets that were postponed because the last ``commitStep`` was used up.
     package mutating func takeMore(now: Instant) { if hasMoreToTake { process(now: now) } }
 
-    /// Goes on with what has been received, as far as the phase allows.
+    /// Processes the buffered input, as far as the phase allows.
     private mutating func process(now: Instant) {
         var step = commitStep
         hasMoreToTake = false
@@ -251,7 +258,7 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Packets wait while the disk catches up with what they build on.
+    /// Whether the phase processes packets. They stay buffered while the disk finishes work that they depend on.
     private var readsPackets: Bool {
         switch phase {
         case .discovering, .opening, .synchronising, .securing, .savingEpoch, .acknowledged, .serving: true
@@ -264,7 +271,7 @@ package struct LearnerMachine: Sendable {
         switch phase {
         case .discovering: receivedLeaderInfo(packet, now: now)
         case .opening:
-            // A PING is no more than a sign of life before the leader expects answers.
+            // In this phase a PING is only a heartbeat, and the leader expects no reply.
             if packet.kind != .ping { receivedOpening(packet) }
         case .synchronising, .securing, .savingEpoch, .acknowledged, .serving: follow(packet, now: now)
         case .connecting, .waitingToConnect, .promising, .receivingSnapshot, .truncating, .storingSnapshot, .ended:
@@ -272,7 +279,7 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// A packet behind the opening one.
+    /// Handles a packet that arrives after the opening DIFF, TRUNC or SNAP.
     private mutating func follow(_ packet: QuorumPacket, now: Instant) {
         switch packet.kind {
         case .proposal: receivedProposal(packet)
@@ -284,7 +291,7 @@ package struct LearnerMachine: Sendable {
         case .upToDate:
             watch.answered(now: now)
             receivedUpToDate(HistoryClaim(packet.data))
-        // Nobody can have asked before: an answer then is for nobody.
+        // The learner forwards nothing before it serves, so it ignores any earlier reply.
         case .sync: if phase == .serving { actions.append(.syncAnswered) }
         case .revalidate: if phase == .serving { receivedRevalidation(packet) }
         case .diff, .truncate, .snapshot, .leaderInfo:
@@ -294,15 +301,15 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Nothing more is read from the connection.
+    /// The caller has stopped reading from the connection, which suspends the timeouts.
     package mutating func paused() { watch.pause() }
 
-    /// The connection is read again. The leader has as much time to be heard as at the begin.
+    /// The caller reads from the connection again, and the timeouts start afresh.
     package mutating func resumed(now: Instant) { watch.resume(now: now) }
 
     // MARK: Discovery
 
-    /// LEADERINFO: the epoch that the leader has found.
+    /// Handles LEADERINFO, in which the leader offers its new epoch.
     private mutating func receivedLeaderInfo(_ packet: QuorumPacket, now: Instant) {
         guard packet.kind == .leaderInfo else {
             return end("server \(leader) sent \(packet.kind) before it named its epoch")
@@ -322,7 +329,7 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Ends the attempt if the leader is of another history.
+    /// Returns `false` and ends the attempt if the leader has a different history id.
     private mutating func isOfOwnHistory(_ claim: HistoryClaim?) -> Bool {
         guard let id = own?.claim.rival(in: claim) else { return true }
         actions.append(.otherHistory(id))
@@ -330,7 +337,7 @@ package struct LearnerMachine: Sendable {
         return false
     }
 
-    /// The promise is on disk.
+    /// The promised epoch is durable, so the learner can send ACKEPOCH.
     package mutating func savedAcceptedEpoch(now: Instant) {
         guard phase == .promising else { return }
         acknowledgeEpoch(now: now)
@@ -346,7 +353,7 @@ package struct LearnerMachine: Sendable {
 
     // MARK: Synchronisation
 
-    /// DIFF, TRUNC or SNAP: where the leader's history and the own one part.
+    /// Handles the opening packet (DIFF, TRUNC or SNAP), which says how this learner catches up.
     private mutating func receivedOpening(_ packet: QuorumPacket) {
         let zxid = packet.zxid
         guard zxid.rawValue >= 0, zxid.rawValue >> 32 <= epoch else {
@@ -387,8 +394,8 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Sees to it that nothing is lost by an opening packet.
-    /// - Returns: whether the learner goes on with it. Only a snapshot can take the place of all files.
+    /// Ensures that local transactions which the opening packet would discard are preserved in files.
+    /// - Returns: whether to proceed with the packet. If all files must be set aside, only a snapshot will do.
     private mutating func keepsOwnHistory(from opening: QuorumPacket) -> Bool {
         offer = HistoryOffer(opening.data)
         guard isOfOwnHistory(offer?.claim) else { return false }
@@ -397,7 +404,8 @@ package struct LearnerMachine: Sendable {
             end("server \(leader) has begun a history without the data of this server")
             return false
         }
-        // What was found over the connection before stands: this leader was not told where the history ends.
+        // If this learner requested a snapshot, the decision from the previous connection stands, because this time the
+        // leader was not told the real last zxid.
         guard !discovery.wantsSnapshot, let parting = own?.parting(at: opening, offer, in: epoch, last: lastZxid) else {
             return true
         }
@@ -408,7 +416,7 @@ package struct LearnerMachine: Sendable {
         return false
     }
 
-    /// - Returns: whether there is something new to store.
+    /// Adopts the leader's history id unless the local id is settled. Returns whether a changed id is being stored.
     private mutating func take(_ claim: HistoryClaim?) -> Bool {
         guard let claim, claim != .unnamed, let known = own?.claim, known.settledID == nil, known != claim else {
             return false
@@ -418,7 +426,7 @@ package struct LearnerMachine: Sendable {
         return true
     }
 
-    /// The log has been cut and the tree read again.
+    /// The log has been truncated and the tree reloaded.
     package mutating func truncated(now: Instant) {
         guard case .truncating(let zxid) = phase else { return }
         backlog = LearnerBacklog(at: zxid)
@@ -427,9 +435,11 @@ package struct LearnerMachine: Sendable {
         process(now: now)
     }
 
-    /// There is no history that ends there, so nothing was cut: the end that the leader never had is in the only snapshot left,
-    /// for example. The leader is asked for a snapshot of its own, over another connection; this one must stay within the role,
-    /// since a leader of two would otherwise have to give up and everything would begin anew.
+    /// The log could not be truncated, for example because the only remaining snapshot contains the transactions to be
+    /// removed.
+    ///
+    /// The learner reconnects and requests a snapshot. It avoids an election, because in an ensemble of two the leader
+    /// would then step down and the same failure would repeat.
     package mutating func truncationFailed(now: Instant) {
         guard case .truncating(let zxid) = phase else { return }
         log(.warning, "the log cannot be truncated after \(zxid); server \(leader) is asked for a snapshot")
@@ -437,8 +447,8 @@ package struct LearnerMachine: Sendable {
         actions.append(.startOver(wantsSnapshotIn: epoch))
     }
 
-    /// Goes on with the snapshot.
-    /// - Returns: whether it is complete, and packets follow.
+    /// Decodes the buffered part of the snapshot.
+    /// - Returns: whether the snapshot is complete, so that ordinary packets follow.
     private mutating func receiveSnapshot(_ zxid: Zxid) -> Bool {
         do throws(DecodingError) {
             while let batch = try stream.next() { actions.append(.loadSnapshot(batch)) }
@@ -458,7 +468,8 @@ package struct LearnerMachine: Sendable {
 
     // MARK: NEWLEADER
 
-    /// NEWLEADER: all that came before it must be durable before the epoch is, and that before the answer.
+    /// Handles NEWLEADER. The learner first makes the received history durable, then the epoch, and only then sends its
+    /// ACK.
     private mutating func receivedNewLeader(_ packet: QuorumPacket) {
         guard case .synchronising(let promised) = phase else { return end("server \(leader) sent NEWLEADER twice") }
         guard packet.zxid == epochStart else {
@@ -494,7 +505,8 @@ package struct LearnerMachine: Sendable {
     private mutating func saveEpochIfSecured() {
         guard case .securing(let zxid) = phase else { return }
         if let first = backlog.unsynced.first, first.zxid <= zxid { return }
-        // The leader counts on the id when it hears of the epoch.
+        // A changed history id also requires the disk write, because the leader takes the ACK as proof that the id is
+        // stored.
         if !take(offer?.claim), epoch == discovery.currentEpoch, !hasForgotten {
             acknowledge()
         } else {
@@ -503,7 +515,7 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// The epoch is on disk.
+    /// The current epoch is durable, so the learner can acknowledge NEWLEADER.
     package mutating func savedCurrentEpoch(now: Instant) {
         guard phase == .savingEpoch else { return }
         watch.restartTimeout(now: now)
@@ -517,14 +529,14 @@ package struct LearnerMachine: Sendable {
 
     // MARK: UPTODATE
 
-    /// UPTODATE: a quorum has the same history.
+    /// Handles UPTODATE, which means that a quorum has the leader's history and the learner may serve.
     private mutating func receivedUpToDate(_ claim: HistoryClaim?) {
         guard isOfOwnHistory(claim) else { return }
         if phase == .acknowledged || phase == .serving, claim?.settledID != nil { _ = take(claim) }
         switch phase {
         case .acknowledged: break
         case .serving where claim != nil: return
-        // The reference takes no notice either.
+        // Apache ZooKeeper also ignores a repeated UPTODATE.
         case .serving: return log(.warning, "server \(leader) sent UPTODATE again")
         default: return end("server \(leader) sent UPTODATE before this server acknowledged NEWLEADER")
         }
@@ -548,25 +560,25 @@ package struct LearnerMachine: Sendable {
         acknowledgeProposals()
     }
 
-    /// The leader takes the first ACK it gets for that of NEWLEADER, so those of proposals wait until it has said
-    /// UPTODATE.
+    /// Acknowledges the synced proposals. This waits for UPTODATE, because the leader treats the first ACK as the reply
+    /// to NEWLEADER.
     private mutating func acknowledgeProposals() {
         guard phase == .serving else { return }
         while let zxid = backlog.popUnacknowledged() { send(.ack, zxid: zxid) }
     }
 
-    /// What is acknowledged for the epoch as a whole.
+    /// The epoch's zxid with counter 0, which NEWLEADER and its ACK carry.
     private var epochStart: Zxid { Zxid(rawValue: epoch << 32) }
 
     // MARK: Proposals and commits
 
-    /// PROPOSAL: to be logged, and applied once it is committed.
+    /// Handles PROPOSAL, a transaction that is logged now and applied once it is committed.
     private mutating func receivedProposal(_ packet: QuorumPacket) {
         guard let proposal = proposal(packet.payload, zxid: packet.zxid) else { return }
         take(proposal, isAcknowledged: role == .participant)
     }
 
-    /// COMMITANDACTIVATE or INFORMANDACTIVATE.
+    /// Handles COMMITANDACTIVATE and INFORMANDACTIVATE, which commit a reconfiguration.
     private mutating func receivedActivation(_ packet: QuorumPacket) {
         guard let activation = try? Activation(packet.data) else {
             return end("server \(leader) activated a configuration without naming its leader")
@@ -575,7 +587,7 @@ package struct LearnerMachine: Sendable {
         inform(activation.body.map(SharedBytes.init), zxid: packet.zxid, designatedLeader: activation.leader)
     }
 
-    /// INFORM: a proposal that is committed already.
+    /// Handles INFORM, a transaction that is committed already.
     private mutating func inform(_ body: SharedBytes?, zxid: Zxid, designatedLeader: ServerID?) {
         guard let proposal = proposal(body, zxid: zxid) else { return }
         take(proposal, isAcknowledged: false)
@@ -598,7 +610,8 @@ package struct LearnerMachine: Sendable {
     }
 
     private mutating func take(_ proposal: Proposal, isAcknowledged: Bool) {
-        // What is in the snapshot, or was sent while the leader began to forward, may come again.
+        // Skip duplicates. The leader may resend transactions that are in the snapshot, or that it sent while it began
+        // to forward.
         guard proposal.zxid > backlog.received else { return }
         guard backlog.isNext(proposal.zxid), Int64(proposal.zxid.epoch) <= epoch else {
             return end("server \(leader) sent transaction \(proposal.zxid) out of order, after \(backlog.received)")
@@ -635,10 +648,10 @@ package struct LearnerMachine: Sendable {
 
     // MARK: Serving clients
 
-    /// PING. Before UPTODATE the leader would take an answer for something else.
+    /// Handles PING. The learner replies only after UPTODATE, because the leader would misinterpret an earlier reply.
     private mutating func receivedPing(_ zxid: Zxid, now: Instant) {
         if digestsAreVague {
-            // It was sent behind the snapshot, and nothing later than it can have been in there.
+            // This PING was sent after the snapshot, so the snapshot contains nothing newer than the PING's zxid.
             digestsAreVague = false
             actions.append(.digestsHold(after: zxid))
         }
@@ -655,17 +668,17 @@ package struct LearnerMachine: Sendable {
         actions.append(.revalidated(answer.session, answer.isValid))
     }
 
-    /// Passes a client's request on. Ignored while not serving: whoever waits learns from `lookAgain` that nothing
-    /// comes.
+    /// Forwards a client's request to the leader. The call is ignored unless the learner serves; the caller learns from
+    /// `lookAgain` that no reply will come.
     ///
-    /// - Parameter identities: who the client is; `nil` before that is known, with createSession.
+    /// - Parameter identities: the client's identities; `nil` for a createSession, when they are not known yet.
     package mutating func forward(_ request: ForwardedRequest, identities: [Identity]?) {
         guard phase == .serving else { return }
         request.encode(identities: identities, into: &output)
     }
 
-    /// Asks whether a session that a client came back with is alive, and takes it over; for a ping, only whether it is
-    /// alive and here. Ignored while not serving.
+    /// Asks the leader whether a reconnecting client's session is alive, and moves it to this server. With `isPing`, it
+    /// only asks whether the session is alive and still here. The call is ignored unless the learner serves.
     package mutating func revalidate(_ session: SessionID, timeoutMilliseconds: Int32, isPing: Bool = false) {
         guard phase == .serving else { return }
         let request = RevalidationRequest(
@@ -673,13 +686,14 @@ package struct LearnerMachine: Sendable {
         send(.revalidate, data: request.data)
     }
 
-    /// Answers a PING with the sessions that were heard of since the last one. Ignored while not serving.
+    /// Answers a PING with the sessions that were active since the previous reply. The call is ignored unless the
+    /// learner serves.
     ///
-    /// Those that one packet does not hold go ahead in packets without a zxid: an Apache leader takes them like any answer, ours
-    /// knows by it that they answer nothing.
+    /// Sessions that do not fit into one packet are sent first, in packets without a zxid. An Apache leader treats
+    /// those like any reply, while a Conclave leader knows that they answer no PING.
     package mutating func answerPing(_ touches: [SessionTouch]) { send(touches, zxid: pingZxid) }
 
-    /// The same without a PING, and so without a zxid.
+    /// Sends the active sessions as an unsolicited heartbeat. It has no zxid, because it answers no PING.
     package mutating func giveSignOfLife(_ touches: [SessionTouch]) { send(touches, zxid: QuorumPacket.noZxid) }
 
     private mutating func send(_ touches: [SessionTouch], zxid: Zxid) {
@@ -694,7 +708,7 @@ package struct LearnerMachine: Sendable {
 
     // MARK: Heartbeats and timeouts
 
-    /// Time has passed. To be called at ``nextDeadline``; more often does no harm.
+    /// Runs heartbeats and timeouts. Call it no later than ``nextDeadline``; extra calls are harmless.
     ///
     /// - Parameter extraBeats: how many heartbeats more than usual the leader may miss.
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
@@ -725,24 +739,24 @@ package struct LearnerMachine: Sendable {
     private var nextSignOfLife: Instant { isServing ? watch.nextSignOfLife : .distantFuture }
 
     private var phaseDeadline: Instant {
-        // Whoever does not listen cannot say that the leader is silent.
+        // While reading is paused, silence is not the leader's fault.
         if watch.isPaused { return .distantFuture }
         return switch phase {
         case .connecting: dialer.deadline
         case .waitingToConnect(let until): min(until, dialer.deadline)
-        // The leader waits for others so long before it says UPTODATE, and is silent meanwhile.
+        // The leader may wait silently for other learners for up to `initLimit` before it sends UPTODATE.
         case .discovering, .opening, .receivingSnapshot, .synchronising, .acknowledged:
             watch.silentSince.advanced(byMilliseconds: options.initMilliseconds)
         case .serving: watch.silentSince.advanced(byMilliseconds: options.syncMilliseconds)
-        // The own disk is at work; a leader that is gone shows afterwards.
+        // These phases wait for the local disk. A dead leader is detected afterwards.
         case .promising, .truncating, .storingSnapshot, .securing, .savingEpoch, .ended: .distantFuture
         }
     }
 
     /// The leader has sent a pulse on the election port.
     ///
-    /// That is a sign of life before UPTODATE, when the leader may have nothing to say here; and in the middle of a packet, because
-    /// behind a lost segment nothing arrives until TCP has repeated it. At other times only this connection counts.
+    /// A pulse counts as a heartbeat in two cases. Before UPTODATE, the leader may have nothing to send on the quorum
+    /// connection. In the middle of a packet, a lost segment blocks that connection until TCP retransmits it.
     package mutating func leaderPulsed(timeoutMilliseconds: Int64, now: Instant) {
         if hasNotReachedLeader {
             watch.beatMilliseconds = timeoutMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)
@@ -751,10 +765,11 @@ package struct LearnerMachine: Sendable {
         if countsPulses { watch.heard(now: now) }
     }
 
-    /// An observer's packet may be that of a follower.
+    /// Whether a pulse counts as a heartbeat now. A serving observer never counts one, because its packets may come
+    /// from a follower.
     private var countsPulses: Bool { !isServing || role == .participant && packets.pendingBytes > 0 }
 
-    /// A heartbeat of the leader has stayed away.
+    /// Counts a missed heartbeat, and abandons the leader when `limit` beats are missing in a row.
     private mutating func missBeat(now: Instant, limit: Int) {
         if watch.missed(now: now) >= limit, options.leaderTimeoutMilliseconds > 0 { return endForSilence(now: now) }
         if watch.answersPulses, countsPulses { actions.append(.askForPulse) }

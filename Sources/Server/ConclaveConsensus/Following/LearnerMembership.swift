@@ -1,10 +1,11 @@
 import ConclaveCore
 
-/// The configurations that a learner knows of: in force, announced and proposed. Without `reconfigEnabled` none changes.
+/// The configurations that a learner knows of: in force, announced and proposed. Without `reconfigEnabled` none
+/// changes.
 ///
 /// Each event returns why the learner must stop following its leader, or `nil` if it goes on.
 struct LearnerMembership: Sendable {
-    /// One change may be outstanding at a time; a few more do no harm.
+    /// The limit on uncommitted reconfigurations. A correct leader has only one, but a few more are tolerated.
     private static let maximumProposed = 16
 
     private let myID: ServerID
@@ -21,15 +22,16 @@ struct LearnerMembership: Sendable {
         (self.configuration, self.role, self.leader) = (configuration, role, leader)
     }
 
-    /// The text in NEWLEADER: the newest configuration that the leader has seen.
+    /// Handles the configuration text in NEWLEADER, which is the newest configuration that the leader has seen.
     mutating func announce(_ data: [UInt8]?, into actions: inout [LearnerAction]) -> String? {
-        // The reference sends one byte at the most where there is none.
+        // An Apache leader without a configuration sends at most one byte.
         guard reconfigEnabled, let data, data.count > 1 else { return nil }
         do throws(EnsembleConfigurationError) {
             let announced = try EnsembleConfiguration(text: String(decoding: data, as: UTF8.self))
             guard announced.version > configuration.version else { return nil }
             self.announced = announced
-            // If a later change is under way this one is in force, and must not take that one's place.
+            // If a later reconfiguration has been proposed, the announced one is already committed and must not replace
+            // it as pending.
             let isInForce = proposed.contains { $0.configuration.version > announced.version }
             actions.append(isInForce ? .adopt(announced) : .announced(announced))
             return nil
@@ -38,13 +40,13 @@ struct LearnerMembership: Sendable {
         }
     }
 
-    /// UPTODATE brings into force what NEWLEADER has announced.
+    /// Adopts the configuration that NEWLEADER announced, when UPTODATE arrives.
     mutating func adoptAnnounced(into actions: inout [LearnerAction]) -> String? {
         guard let next = announced.take() else { return nil }
         return adopt(next, successor: nil, &actions)
     }
 
-    /// The data of a reconfig transaction.
+    /// Records the configuration in a proposed reconfig transaction.
     mutating func propose(_ data: [UInt8]?, at zxid: Zxid, into actions: inout [LearnerAction]) -> String? {
         guard reconfigEnabled else { return nil }
         do throws(EnsembleConfigurationError) {
@@ -60,14 +62,15 @@ struct LearnerMembership: Sendable {
         }
     }
 
-    /// Any transaction is committed. A change comes into force if the commit names who leads under it.
+    /// Handles the commit of any transaction. A proposed configuration takes effect if its commit designates a leader.
     mutating func commit(_ zxid: Zxid, successor: ServerID?, into actions: inout [LearnerAction]) -> String? {
         guard !proposed.isEmpty, proposed[0].zxid == zxid else { return nil }
         let change = proposed.removeFirst()
         return successor == nil ? nil : adopt(change.configuration, successor: successor, &actions)
     }
 
-    /// Whoever changes its role or its leader begins anew: with the successor, or with an election if none was named.
+    /// Adopts a newer configuration. If that changes this server's role or leader, the learner stops, and then follows
+    /// the designated successor or starts an election.
     private mutating func adopt(_ next: EnsembleConfiguration, successor: ServerID?, _ actions: inout [LearnerAction])
         -> String?
     {
@@ -75,7 +78,7 @@ struct LearnerMembership: Sendable {
         let previous = exchange(&configuration, with: next)
         actions.append(.adopt(next))
         guard previous.with(version: next.version) != next else { return nil }
-        // Whoever is in no list goes on as a follower that nobody counts.
+        // A server that the configuration does not list continues as a non-voting follower.
         let nextRole = next.member(myID)?.role ?? .participant
         if let successor, nextRole != role || successor != leader { actions.append(.designated(successor)) }
         guard nextRole == role else {

@@ -1,14 +1,15 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What of a learner's history is not the leader's, and has to be kept when the leader's takes its place.
+/// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
+/// synchronises.
 package enum Parting: Equatable, Sendable {
-    /// An end that is not known to be committed, as every lost leader may leave one.
+    /// The transactions after this zxid, which are not known to be committed. Any failed leader can leave such a tail.
     case tail(behind: Zxid)
-    /// More than that. The reason is a sentence without a subject.
+    /// All of the learner's files. The text is for the log, and completes a sentence that begins with "this server".
     case everything(String)
 
-    /// What covers both.
+    /// Returns a value that preserves everything that either value preserves.
     package func merged(with other: Parting?) -> Parting {
         switch (self, other) {
         case (.tail(let one), .tail(let another)?): .tail(behind: min(one, another))
@@ -18,17 +19,17 @@ package enum Parting: Equatable, Sendable {
     }
 }
 
-/// What a learner knows of its history besides its end.
+/// The facts, besides its last zxid, by which a learner detects that its history has diverged from the leader's.
 package struct OwnHistory: Sendable {
     package var claim: HistoryClaim
     package var trail: EpochTrail
     /// Everything up to here was committed.
     package var committed: Zxid
-    /// It ends with what a standalone server wrote.
+    /// Whether the history ends with transactions that this server wrote while it ran standalone.
     package var wasAlone: Bool
-    /// Of the tree; `nil` if digests are off.
+    /// The digest of the tree; `nil` if digests are disabled.
     package var digest: Int64?
-    /// The tree is known to be wrong.
+    /// Whether a digest mismatch has shown that the tree is corrupt.
     package var isWrong: Bool
 
     package init(
@@ -42,13 +43,15 @@ package struct OwnHistory: Sendable {
         self.isWrong = isWrong
     }
 
-    /// Whether this is what a release without ids has written alone, and the leader's history has begun without any of it.
+    /// Whether a standalone server of a release without history ids wrote this history, and the leader's history
+    /// contains none of it.
     func isStranger(to offer: HistoryOffer?, last: Zxid) -> Bool {
         guard let offer, wasAlone, claim.settledID == nil, last > .zero else { return false }
         return offer.trail.fork(before: last) == .zero
     }
 
-    /// What a leader's opening packet means for a history that ends with `last`; `nil` if nothing of it is lost.
+    /// Returns the part of the local history, which ends at `last`, that the leader's DIFF, TRUNC or SNAP would
+    /// discard; `nil` if nothing is lost.
     func parting(at opening: QuorumPacket, _ offer: HistoryOffer?, in epoch: Int64, last: Zxid) -> Parting? {
         guard last > .zero else { return nil }
         if isWrong { return .everything("has a digest mismatch in its tree") }
@@ -65,7 +68,8 @@ package struct OwnHistory: Sendable {
         let fork = offer?.shared ?? offer?.trail.fork(before: end)
         let shared = min(opening.zxid, fork ?? opening.zxid)
         let known = wasAlone ? end : min(committed, end)
-        // Apache's leader cuts back to what it has applied, which may lag behind what it has committed.
+        // An Apache leader truncates to its last applied zxid, which may lag behind what it has committed. That is no
+        // divergence.
         let isOwnEnd = offer == nil && end.epoch == epoch && shared.epoch == epoch
         if shared < known, !isOwnEnd {
             return .everything("has committed transactions after \(shared) up to \(known), which its leader lacks")
@@ -73,7 +77,8 @@ package struct OwnHistory: Sendable {
         if wasAlone, offer?.shared != last {
             return .everything("ran standalone up to \(last), and its leader shows none of those transactions")
         }
-        // No digest shows how much of the end the leader has: a release without ids may have written it alone.
+        // Without a digest, nothing proves that the leader has the uncommitted tail. A release without history ids may
+        // have written that tail standalone.
         let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil
         let certain = isUnproven ? min(shared, known) : shared
         return certain < end ? .tail(behind: certain) : nil

@@ -1,29 +1,29 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The newest part of the history, in memory: what servers that come back are brought up to date with.
+/// The newest committed transactions, kept in memory to bring reconnecting learners up to date.
 ///
 /// ```
 /// floor | first … … … last
-///       every transaction behind the floor is here, without a gap
+///       every transaction after the floor is here, without a gap
 /// ```
 ///
-/// Followers keep one too, so that whichever of them leads next has it. It is bounded by count and by bytes; what falls out
-/// raises the floor. A gap raises it as well: the log never claims more than it has.
+/// Followers keep this log too, because any of them may lead next. It is bounded by count and by bytes, and evicting a
+/// transaction raises the floor. A gap in the zxids also raises the floor, so the log is always contiguous.
 package struct CommittedLog: Sendable {
-    /// The transaction behind which the log begins: known to be in the history, its content may not be here.
+    /// The zxid just before the first entry. It is part of the history, but its transaction is not held here.
     package private(set) var floor: Zxid
     /// The newest transaction of the history; the floor while the log is empty.
     package private(set) var last: Zxid
     package let countLimit: Int
     package let byteLimit: Int
-    /// Of the bodies.
+    /// The total size of the stored transactions.
     package private(set) var byteCount = 0
     private var entries = RingBuffer<Proposal>()
 
-    /// An empty log behind the newest transaction of the history.
+    /// Creates an empty log that starts after `floor`, the newest transaction of the history.
     ///
-    /// The reference keeps one transaction more than `commitLogCount` says, and so does this one.
+    /// Like Apache ZooKeeper, a server keeps one transaction more than `commitLogCount`.
     package init(after floor: Zxid, countLimit: Int, byteLimit: Int) {
         (self.floor, last) = (floor, floor)
         self.countLimit = max(1, countLimit)
@@ -37,11 +37,11 @@ package struct CommittedLog: Sendable {
     package var count: Int { entries.count }
     package var isEmpty: Bool { entries.isEmpty }
 
-    /// The transaction `offset` places behind the first; the offset must be below ``count``.
+    /// The transaction at `offset`, counted from the oldest. The offset must be less than ``count``.
     package subscript(offset: Int) -> Proposal { entries[offset] }
 
-    /// Adds the next transaction. One that is here already is ignored; one that does not follow the last empties the log
-    /// and becomes its floor.
+    /// Appends the next transaction. A duplicate is ignored. A transaction after a gap empties the log and becomes its
+    /// floor.
     package mutating func append(_ proposal: Proposal) {
         guard proposal.zxid > last else { return }
         guard last.isFollowed(by: proposal.zxid) else { return removeAll(after: proposal.zxid) }
@@ -54,7 +54,7 @@ package struct CommittedLog: Sendable {
         }
     }
 
-    /// Forgets everything behind a transaction, because the history was cut there.
+    /// Removes the transactions after `zxid`, because the history was truncated there.
     package mutating func truncate(to zxid: Zxid) {
         if zxid < floor {
             removeAll(after: zxid)
@@ -63,19 +63,19 @@ package struct CommittedLog: Sendable {
                 byteCount -= dropped.byteCount
             }
             last = entries.last?.zxid ?? floor
-            // The cut is where the history ends, so nothing between it and the last entry exists.
+            // The history now ends at `zxid`. If the remaining entries end earlier, restart the log there.
             if last < zxid { removeAll(after: zxid) }
         }
     }
 
-    /// Empties the log: the history was replaced, and ends here now.
+    /// Empties the log, because the history was replaced by one that ends at `zxid`.
     package mutating func removeAll(after zxid: Zxid) {
         entries.removeAll()
         byteCount = 0
         (floor, last) = (zxid, zxid)
     }
 
-    /// The offset of the first transaction behind a zxid; ``count`` if there is none. Cost: O(log n).
+    /// Returns the offset of the first transaction after `zxid`; ``count`` if there is none. Cost: O(log n).
     package func offset(behind zxid: Zxid) -> Int {
         var low = 0
         var high = entries.count

@@ -1,19 +1,19 @@
 import ConclaveCore
 import ConclaveWire
 
-/// One connection to a leader's quorum port: how far the conversation is, and what the learner has acknowledged and asked for.
+/// The leader's state for one learner's connection: its protocol stage, acknowledgements, pings and pending syncs.
 struct ConnectedLearner: Sendable {
-    /// How far the conversation is. Only goes forward.
+    /// The learner's progress through the protocol. It only moves forward.
     enum Stage: Int, Comparable, Sendable {
-        /// Nothing was heard yet.
+        /// The learner has not identified itself yet.
         case connected
-        /// It said who it is; the epoch is not ready.
+        /// The learner has sent its id, but the leader has not chosen the epoch yet.
         case introduced
         /// LEADERINFO was sent.
         case informed
         /// ACKEPOCH came; the leader does not have its quorum yet.
         case epochAcknowledged
-        /// It is being brought up to date, up to NEWLEADER and its acknowledgement.
+        /// The learner is catching up, and has not acknowledged NEWLEADER yet.
         case synchronising
         /// NEWLEADER was acknowledged; the leader is not active yet.
         case acknowledged
@@ -27,54 +27,57 @@ struct ConnectedLearner: Sendable {
     /// Forwarded syncs that wait for the same transaction.
     private struct PendingSyncs: Sendable {
         let zxid: Zxid
-        /// When the last of them came; `.start` if this server is known to have led then.
+        /// When the latest of these syncs arrived; `.start` if this server is already known to have been the leader
+        /// then.
         let asked: Instant
         var count: Int
     }
 
-    /// How long after a request an observer is told of each transaction at once.
+    /// How long after forwarding a request an observer receives commits immediately instead of in batches.
     private static let observerHasteMilliseconds: Int64 = 100
     static let syncAnswer = QuorumPacket(.sync, zxid: .zero).bytes
 
     var stream: LearnerStream
     private var decoder: QuorumPacketDecoder
     private var reached = Stage.connected
-    /// When the stage began; while it serves, when it was last heard.
+    /// When the stage began, or for a serving learner, when it was last heard.
     private var since: Instant
-    /// It learns what is committed and has no say.
+    /// Whether the learner is an observer, which receives commits but does not vote.
     private(set) var isObserver = false
-    /// Old releases do not know epochs of their own: they are told nothing and acknowledge nothing but NEWLEADER.
+    /// `false` for old releases without the epoch handshake, which get no LEADERINFO and send no ACKEPOCH.
     private(set) var knowsEpochs = true
-    /// It has told the id of its history, or that it has none.
+    /// Whether the learner supports history ids, which it shows by reporting its id or the lack of one.
     var knowsIDs = false
-    /// The newest transaction in its log when it came.
+    /// The newest transaction in the learner's log when it connected.
     var lastZxid = Zxid.zero
-    /// The first packet of a server that has lost data, until this leader is known to have led when it came.
+    /// The first packet of a learner that has lost data. It is held until a quorum confirms that this server still led
+    /// when it arrived.
     var held: (packet: QuorumPacket, since: Instant)?
 
-    /// Everything up to here is durable at the learner, by its own word; counted once it has acknowledged NEWLEADER.
+    /// The highest zxid that the learner has acknowledged as durable. It counts only after the learner has acknowledged
+    /// NEWLEADER.
     private(set) var acknowledgedThrough = Zxid.zero
-    /// What it acknowledges up to here does not count: it may have been said before the server came back over another
-    /// connection, where it may be told to cut it off. Whoever acknowledges more is still there, and has all of it; so is
-    /// whoever answers a ping that was sent later.
+    /// Acknowledgements up to this zxid do not count, because the same server has opened a second connection, on which
+    /// it may be told to truncate them. A higher acknowledgement, or the reply to a later ping, proves that the server
+    /// still uses this connection and has all of those transactions.
     private var countsBehind = Zxid.zero
-    /// Another connection came under its number: how many of the pings before that it has not answered; `nil` if nobody
-    /// came, or it has answered a later one.
+    /// How many unanswered pings were sent before a second connection claimed this learner's id. It is `nil` if there
+    /// is no such connection, or once a later ping has been answered.
     private var pingsBeforeDoubt: Int?
-    /// The oldest proposal that it has not acknowledged, and the newest one sent since.
+    /// The oldest proposal that the learner has not acknowledged, and the newest proposal sent since.
     private var oldestUnacknowledged: (zxid: Zxid, sent: Instant)?
     private var newestUnacknowledged: (zxid: Zxid, sent: Instant)?
     private var syncs = RingBuffer<PendingSyncs>()
-    /// When it last sent a request of a client.
+    /// When the learner last forwarded a client's request.
     var forwardedAt: Instant?
 
-    /// When the pings were sent that it has not answered. It answers every one that comes behind UPTODATE, in order.
+    /// The send times of the unanswered pings. After UPTODATE, a learner answers every ping in order.
     private var pings = RingBuffer<Instant>()
-    /// It followed this leader at this moment, if not later.
+    /// The send time of the latest answered ping. The learner still followed this leader at that time.
     private var followedAt: Instant?
     /// See ``LearnerInfo/leaseMilliseconds``.
     private var leaseMilliseconds: Int32?
-    /// Heartbeats since it was last heard.
+    /// The number of heartbeats since the learner was last heard.
     private var silentBeats = 0
 
     init(_ link: LinkID, options: EnsembleOptions, now: Instant) {
@@ -86,9 +89,9 @@ struct ConnectedLearner: Sendable {
     var link: LinkID { stream.link }
     var serverID: ServerID { stream.serverID }
     var stage: Stage { stream.isClosed ? .closed : reached }
-    /// It has said who it is, and is still there.
+    /// Whether the learner has identified itself and is still connected.
     var isKnown: Bool { reached > .connected && !stream.isClosed }
-    /// Whether what is proposed and committed from now on has to reach it through this connection.
+    /// Whether new proposals and commits must be sent on this connection.
     var takesTraffic: Bool { reached >= .synchronising && stream.takesTraffic }
 
     mutating func enter(_ stage: Stage, now: Instant) { (reached, since) = (stage, now) }
@@ -107,8 +110,8 @@ struct ConnectedLearner: Sendable {
 
     mutating func nextPacket() throws(QuorumPacketError) -> QuorumPacket? { stream.isClosed ? nil : try decoder.next() }
 
-    /// An observer costs the others least if it hears of many transactions at once. Unless it has lately sent requests of
-    /// clients: they wait for the answers.
+    /// Sends commits to an observer. They are batched to reduce load, unless the observer has recently forwarded
+    /// requests whose clients wait for replies.
     mutating func inform(_ bytes: [UInt8], now: Instant, into actions: inout [LeaderAction]) {
         let isIdle = forwardedAt.map { now > $0.advanced(byMilliseconds: Self.observerHasteMilliseconds) } ?? true
         guard stage == .serving, stream.isOpen, isIdle else { return stream.send(bytes, into: &actions) }
@@ -121,7 +124,7 @@ struct ConnectedLearner: Sendable {
     var awaitedBySync: Zxid? { syncs.first?.zxid }
     var syncCount: Int { syncs.reduce(0) { $0 + $1.count } }
 
-    /// Those that wait for the same PING take one place, however many they are.
+    /// Queues a sync. Syncs that wait for the same zxid and the same PING share one queue entry.
     mutating func addSync(behind zxid: Zxid, asked: Instant, lastPing: Instant) {
         var count = 1
         if let waiting = syncs.last, waiting.zxid == zxid, waiting.asked == asked || waiting.asked > lastPing {
@@ -137,18 +140,18 @@ struct ConnectedLearner: Sendable {
         }
     }
 
-    // MARK: Signs of life
+    // MARK: Heartbeats
 
     var promise: LeaderLease.Promise? { followedAt.map { (serverID, $0, Int64(max(0, leaseMilliseconds ?? 0))) } }
 
-    /// Only from NEWLEADER on, when nothing but packets goes out on the connection.
+    /// Sends a PING, but only after NEWLEADER, because before that a raw snapshot may be streaming on the connection.
     mutating func ping(_ bytes: [UInt8], now: Instant, into actions: inout [LeaderAction]) {
         guard takesTraffic, stream.newLeaderSent else { return }
         if stage == .serving { pings.append(now) }
         stream.send(bytes, into: &actions)
     }
 
-    /// - Returns: whether that ends the doubt about its acknowledgements.
+    /// Records a ping reply, and returns whether it makes the learner's doubted acknowledgements count again.
     mutating func answeredPing() -> Bool {
         guard let sent = pings.popFirst() else { return false }
         followedAt = sent
@@ -160,29 +163,32 @@ struct ConnectedLearner: Sendable {
 
     mutating func beat() { silentBeats += 1 }
 
-    /// Apache's followers may be silent for as long as `syncLimit` allows: they pause to collect garbage. In the middle of a packet
-    /// a follower has twice the time: behind a lost segment nothing arrives until TCP has repeated it.
+    /// Whether the learner was heard within the given number of heartbeats. Apache followers pause for garbage
+    /// collection, so only `syncLimit` applies to them. In the middle of a packet a follower gets twice the time,
+    /// because a lost segment blocks the connection until TCP retransmits it.
     func wasHeard(within beats: Int) -> Bool {
         leaseMilliseconds == nil || silentBeats < (decoder.pendingBytes > 0 ? 2 * beats : beats)
     }
 
-    /// Why the connection is to end, if nothing was heard for too long or acknowledgements stay away.
+    /// Returns the reason to close the connection if the learner has been silent, or has owed an acknowledgement, for
+    /// too long.
     func timeout(_ options: EnsembleOptions, committed: Zxid, now: Instant) -> LinkEnd? {
         let limit = stage == .serving ? options.syncMilliseconds : options.initMilliseconds
         let deadline: Instant =
             switch stage {
             case .connected, .informed, .serving: since.advanced(byMilliseconds: limit)
             case .synchronising: stream.deadline
-            // How long the others take is not this learner's fault.
+            // In these stages the learner waits for other servers, so it has no deadline.
             case .introduced, .epochAcknowledged, .acknowledged, .closed: .distantFuture
             }
         if now > deadline { return .silent(milliseconds: limit) }
         guard let (zxid, sent) = oldestUnacknowledged, now.milliseconds(since: sent) >= limit else { return nil }
-        // The link is to blame if the learner gives signs of life, and the PINGs behind the proposal are as late.
+        // If the learner sends heartbeats and the PINGs after the proposal are equally late, the network is slow, not
+        // the learner.
         guard options.beatMilliseconds > 0, leaseMilliseconds != nil, silentBeats < EnsembleOptions.beatsPerTimeout,
             followedAt ?? .start < sent.advanced(byMilliseconds: limit)
         else { return .slow(zxid) }
-        // If the others have committed without it, it has as long as for catching up.
+        // On a slow network, a learner gets `initLimit` to acknowledge a proposal that has committed without it.
         return zxid > committed || now.milliseconds(since: sent) < options.initMilliseconds ? nil : .slow(zxid)
     }
 
@@ -201,8 +207,9 @@ struct ConnectedLearner: Sendable {
         }
     }
 
-    /// Proposals between the two that are watched are not: the next one watched is the newest sent when the oldest was
-    /// acknowledged, as in the reference. That costs two fields, and finds a slow learner one round later at the most.
+    /// Records an acknowledgement. As in Apache ZooKeeper, only two proposals are timed: when the oldest is
+    /// acknowledged, the newest takes its place. That needs constant memory, and detects a slow learner at most one
+    /// round late.
     mutating func acknowledged(_ zxid: Zxid) {
         acknowledgedThrough = max(acknowledgedThrough, zxid)
         guard let oldest = oldestUnacknowledged, zxid >= oldest.zxid else { return }

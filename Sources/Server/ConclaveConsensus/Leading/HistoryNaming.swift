@@ -1,32 +1,34 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A leader's part in giving its history one id, and in telling learners how their history stands to it.
+/// The leader's part in agreeing on a history id (cluster id), and in telling learners how their history relates to its
+/// own.
 ///
 /// ```
 /// ACKEPOCH of a quorum ─▶ proposed: the id of the latest epoch that anybody names, else a new one
 /// NEWLEADER acknowledged by a quorum that has stored it ─▶ settled
 /// ```
 ///
-/// That is Paxos with epochs for ballots. The log alone would not carry an id through the epochs of leaders that know none.
+/// This is Paxos with epochs as ballot numbers. The log alone could not carry an id through the epochs of leaders that
+/// do not support ids.
 package struct HistoryNaming: Sendable {
     package var claim: HistoryClaim
-    /// The id for a history that has none.
+    /// The id to propose if no voter reports one.
     package var spare: HistoryID
     private let digest: Int64?
     private let tag: Int64
-    /// With the epoch of this leader, once a quorum has promised it.
+    /// The starting points of the recent epochs. This leader's epoch is added once a quorum has promised it.
     package private(set) var trail: EpochTrail
-    /// Voters that have told their claims before this one was proposed.
+    /// The voters that reported their claims before this leader proposed an id.
     private var reporters: [ServerID] = []
-    /// Whether those were a quorum: then no other id of this history is settled.
+    /// Whether the reporters formed a quorum, which proves that no other id is settled for this history.
     private var isConclusive = false
-    /// Voters that have stored what is proposed.
+    /// The voters that have stored the proposed id.
     private var holders: [ServerID] = []
 
     /// - Parameters:
-    ///   - digest: of the leader's tree now; `nil` if digests are off.
-    ///   - random: where a new id and the tag of the epoch come from.
+    ///   - digest: the current digest of the leader's tree; `nil` if digests are disabled.
+    ///   - random: the source of a new id and of the epoch's tag.
     package init(_ claim: HistoryClaim, trail: EpochTrail, digest: Int64?, random: inout SeededRandom) {
         self.claim = claim
         self.trail = trail
@@ -35,13 +37,14 @@ package struct HistoryNaming: Sendable {
         tag = Int64(bitPattern: random.next())
     }
 
-    /// The id in a learner's claim, if it is of another history.
+    /// Returns the id in a learner's claim if it identifies a different history.
     func rival(in other: HistoryClaim) -> HistoryID? {
         guard isConclusive, let own = claim.id else { return claim.rival(in: other) }
         return HistoryClaim.settled(own).rival(in: other)
     }
 
-    /// Takes a voter's claim, which is no rival, before anything is proposed.
+    /// Merges a voter's compatible claim before an id is proposed. A settled id wins, and otherwise the latest
+    /// proposal.
     mutating func gather(_ other: HistoryClaim, from voter: ServerID) {
         if !reporters.contains(voter) { reporters.append(voter) }
         switch (claim, other) {
@@ -55,12 +58,13 @@ package struct HistoryNaming: Sendable {
         trail.begin(epoch, tag: tag, behind: last)
         guard claim.settledID == nil else { return }
         let id = claim.id ?? spare
-        // The only voter must not have a later epoch on its disk before it has an id that keeps it apart.
+        // A sole voter settles the id at once. It must not store a later epoch before it has an id that distinguishes
+        // its history.
         claim = quorum.decides { $0 == leader } ? .settled(id) : .proposed(id, epoch: epoch)
         isConclusive = quorum.decidesWithLeader(reporters.contains)
     }
 
-    /// - Returns: whether the id is settled by that.
+    /// Records that a voter has stored the proposed id, and returns whether this settles the id.
     mutating func stored(by voter: ServerID, quorum: JointQuorum) -> Bool {
         guard case .proposed(let id, _) = claim else { return false }
         if !holders.contains(voter) { holders.append(voter) }

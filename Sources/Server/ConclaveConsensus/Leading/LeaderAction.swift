@@ -3,10 +3,9 @@ import ConclaveWire
 
 /// What the driver must do for a leader, in order.
 package enum LeaderAction: Equatable, Sendable {
-    /// Bytes that go out on a connection behind everything sent on it before.
+    /// Send bytes on a connection, after everything sent on it before.
     case send(LinkID, [UInt8])
-    /// The same for bytes that nobody waits for: they may be held back for some milliseconds, to go out with what
-    /// follows.
+    /// Like `send`, but the bytes are not urgent and may be delayed by some milliseconds for batching.
     case sendLater(LinkID, [UInt8])
     /// End the connection; the machine has forgotten it already.
     case close(LinkID, LinkEnd)
@@ -14,34 +13,36 @@ package enum LeaderAction: Equatable, Sendable {
     case saveAcceptedEpoch(Int64)
     /// Store the epoch, then call ``LeaderMachine/savedCurrentEpoch(now:)``.
     case saveCurrentEpoch(Int64)
-    /// Store what is known of the history's id, before whatever is stored next.
+    /// Store the history id (cluster id) and its status before any later write.
     case saveClaim(HistoryClaim)
-    /// A configuration is in force from now on: install it and write it down. `leader` is who leads under it.
+    /// Install and persist a configuration that is now in force. `leader` is the server that leads under it.
     case adopt(EnsembleConfiguration, leader: ServerID)
-    /// A quorum follows: serve clients. The first zxid is 1 in this epoch.
+    /// A quorum follows, so start serving clients. The first zxid has counter 1 in this epoch.
     case activate(epoch: Int64)
-    /// A quorum has logged everything up to here: apply it. Strictly in order.
+    /// Apply all transactions up to this zxid in order, because a quorum has logged them.
     case commit(through: Zxid)
-    /// Call ``LeaderMachine/snapshotReady(_:zxid:now:)`` with a snapshot at hand, then stream it.
+    /// Begin a snapshot for a learner, call ``LeaderMachine/snapshotReady(_:zxid:now:)``, and then stream the snapshot.
     case needSnapshot(LinkID)
     /// Read the logs and call ``LeaderMachine/historyRead(_:proposals:now:)``.
     ///
     /// The answer begins with the newest transaction at or before `after` and goes up to `through`, or as far as is
-    /// convenient: the rest is asked for again, with `isFirst` false. If `isFirst`, the answer is `nil` when there is no
-    /// such transaction or the logs are too large beside the newest snapshot, see
+    /// convenient: the rest is asked for again, with `isFirst` false. If `isFirst`, the answer is `nil` when there is
+    /// no such transaction or the logs are too large beside the newest snapshot, see
     /// ``EnsembleOptions/allowsHistorySync(logBytes:snapshotBytes:)``.
     case needHistory(LinkID, after: Zxid, through: Zxid, isFirst: Bool)
-    /// A client of a learner wants something written.
+    /// A learner has forwarded a client's write or sync.
     case forwarded(LinkID, ForwardedRequest, [Identity])
-    /// A client came back to a learner, or has sent it a ping; answer with ``LeaderMachine/answer(_:on:now:)``.
+    /// A client has reconnected to a learner or pinged it. Check the session, and reply with
+    /// ``LeaderMachine/answer(_:on:now:)``.
     case revalidate(LinkID, SessionID, timeoutMilliseconds: Int32, isPing: Bool = false)
-    /// A learner heard of these sessions.
+    /// A learner reports that these sessions were recently active.
     case touched(LinkID, [SessionTouch])
     /// A learner has caught up.
     case synchronised(LinkID, ServerID)
-    /// Something is wrong with this server: it is to be no candidate in the election that follows.
+    /// This server may be faulty, so it must not be a candidate in the next election.
     case standAside
-    /// This server leads no longer, and the machine does nothing any more: close all connections and look again.
+    /// This server no longer leads, and the machine ignores further events. Close all connections and start an
+    /// election.
     case stepDown(reason: String)
     case log(ServerEvent)
 }
@@ -49,23 +50,23 @@ package enum LeaderAction: Equatable, Sendable {
 /// Why a leader ends a learner's connection.
 package enum LinkEnd: Equatable, Sendable {
     case badPacket(String)
-    /// The kind of packet has no place at this point of the conversation.
+    /// The protocol does not allow this kind of packet at this stage.
     case unexpected(QuorumPacket.Kind)
     case tooManyLinks(Int)
     /// The learner came back on another connection.
     case replaced
-    /// The learner has a vote, and this server leads nobody.
+    /// A follower has connected to a server that only relays to observers.
     case onlyObservers
-    /// The learner calls itself by this server's number.
+    /// The learner claims this server's id.
     case isMyself
-    /// The learner calls itself by the number of one that is connected, in the manner of an old release that asks nothing back.
+    /// The learner claims the id of a connected follower, using the legacy protocol that has no epoch handshake.
     case numberInUse(ServerID)
     /// The learner has a newer configuration.
     case configurationIsNewer(Int64)
     /// The learner has a newer history, so this server must not lead it.
     case historyIsNewer(epoch: Int64, Zxid)
     case otherHistory(HistoryID)
-    /// The learner's epoch leaves no room for another.
+    /// The learner has accepted the highest possible epoch.
     case epochIsUsedUp(Int64)
     case silent(milliseconds: Int64)
     /// A proposal was not acknowledged in time.
@@ -74,7 +75,7 @@ package enum LinkEnd: Equatable, Sendable {
     case queueLimit(Int)
     /// As many observers as allowed are catching up already.
     case tooManySyncs(Int)
-    /// What the learner should be sent is not there any more.
+    /// The transactions that the learner needs are no longer available.
     case historyLost(String)
 }
 

@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// Whether this server still leads: answers about sessions and syncs wait until that is known.
+/// Tracks until when this server is certain to be the only leader. Replies to syncs and session checks wait for that
+/// certainty.
 ///
 /// ```
 /// PING sent ─────────── answered by a quorum
@@ -8,17 +9,18 @@ import ConclaveCore
 /// followedAt                           end
 /// ```
 ///
-/// Leases are short, because the successor of a leader that dies has to wait for their end. They are kept up only while
-/// clients ask.
+/// Leases are short, because the successor of a dead leader has to wait until they expire. They are renewed only while
+/// clients send syncs.
 ///
 /// - Source: Ongaro, Consensus: Bridging Theory and Practice (2014), section 6.4: read indexes and leases.
 struct LeaderLease: Sendable {
-    /// A voter has answered a PING that was sent at that moment, and helps nobody else to lead for so long.
+    /// A voter has answered the PING sent at `followedAt`, and supports no other leader for `leaseMilliseconds` after
+    /// it.
     typealias Promise = (server: ServerID, followedAt: Instant, leaseMilliseconds: Int64)
 
-    /// Pings that are sent out of turn are so far apart at the least.
+    /// The minimum interval between pings that are sent on demand.
     private static let confirmGapMilliseconds: Int64 = 5
-    /// For how long after a sync the lease is kept up.
+    /// How long after a sync the leader keeps renewing its lease.
     private static let wantedMilliseconds: Int64 = 2_000
 
     private let milliseconds: Int64
@@ -26,7 +28,7 @@ struct LeaderLease: Sendable {
     private(set) var followedAt: Instant?
     private(set) var end: Instant?
     private(set) var lastPing = Instant.start
-    /// When the followers are to be pinged although it is not their time.
+    /// When to send an extra ping, outside the regular heartbeats.
     private(set) var nextPing = Instant.distantFuture
     /// Until when the lease is renewed before it ends.
     private var wantedUntil = Instant.start
@@ -51,13 +53,13 @@ struct LeaderLease: Sendable {
         nextPing = renewal
     }
 
-    /// ``followedAt`` is to come to this moment soon. Returns whether to ping now.
+    /// Schedules a ping that will advance ``followedAt`` to at least `now`. Returns whether to send it immediately.
     mutating func confirm(now: Instant) -> Bool {
         nextPing = min(nextPing, max(now, lastPing.advanced(byMilliseconds: Self.confirmGapMilliseconds)))
         return now >= nextPing
     }
 
-    /// The lease is to cover this moment, and to be kept up for a while. Returns whether to ping now.
+    /// Schedules pings so that the lease covers `now` and is renewed for a while. Returns whether to ping immediately.
     mutating func extend(now: Instant) -> Bool {
         wantedUntil = now.advanced(byMilliseconds: Self.wantedMilliseconds)
         guard now <= end ?? .start else { return followedAt ?? .start >= lastPing || confirm(now: now) }

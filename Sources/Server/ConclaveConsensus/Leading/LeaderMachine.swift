@@ -9,34 +9,34 @@ import ConclaveWire
 ///   ─ reconfigured away ─> retiring                      anything ─ quorum lost, too late ─> steppedDown
 /// ```
 ///
-/// The leader stores each epoch while its followers store theirs. It counts itself when its own write is durable, and no
-/// phase ends before that. The README of the module gives the safety argument.
+/// The leader stores each epoch while its followers store theirs. It counts itself when its own write is durable, and
+/// no phase ends before that. The README of the module gives the safety argument.
 ///
 /// The caller reports what happened and performs ``takeActions()`` in order. This type has the phases and the order
 /// of steps; the README of the module lists its parts.
 ///
-/// - Source: QuorumProtocol.md, sections 6 to 8 and 11; differences from the reference are listed in the module's
+/// - Source: QuorumProtocol.md, sections 6 to 8 and 11; differences from Apache ZooKeeper are listed in the module's
 ///   README.
 package struct LeaderMachine: Sendable {
-    /// Only goes forward.
+    /// The leader's progress through the protocol. It only moves forward.
     package enum Phase: Int, Comparable, Sendable {
         case gatheringEpochs, awaitingEpochAcks, awaitingAcks, leading, retiring, steppedDown
 
         package static func < (left: Phase, right: Phase) -> Bool { left.rawValue < right.rawValue }
     }
 
-    /// Epochs are the upper half of a signed number.
+    /// The highest possible epoch, because an epoch is the upper half of a signed 64-bit zxid.
     private static let lastEpoch = Int64(Int32.max)
 
     package let options: EnsembleOptions
     package private(set) var phase = Phase.gatheringEpochs
     /// The new epoch; may still grow while epochs are gathered.
     package private(set) var epoch: Int64
-    /// Everything that is committed, as far as memory goes.
+    /// The newest committed transactions, from which learners catch up.
     private(set) var history: CommittedLog
-    /// What this server has to show for itself.
+    /// This server's epoch and last zxid when it was elected.
     private let own: (currentEpoch: Int64, lastZxid: Zxid)
-    /// `nil` where ids are not used. To be set before the first event.
+    /// The agreement on the history id (cluster id); `nil` if ids are not used.
     package private(set) var naming: HistoryNaming?
 
     private(set) var quorum: JointQuorum
@@ -44,9 +44,9 @@ package struct LeaderMachine: Sendable {
     private(set) var tracker: ProposalTracker
     private var lease: LeaderLease
     private var nextBeat: Instant
-    /// What is outstanding, in bytes. The caller asks it before it proposes.
+    /// Limits the bytes of uncommitted proposals.
     private var window: SendWindow
-    /// Counts from the next commit on. What is beyond it waits for ``commitMore(now:)``.
+    /// Limits how much is committed at once. Further commits wait for ``commitMore(now:)``.
     package var commitStep = CommitStep.unlimited
     package private(set) var hasMoreToCommit = false
 
@@ -57,22 +57,23 @@ package struct LeaderMachine: Sendable {
     private var passes = 0
     private var quorumMissingSince: Instant?
     private let started: Instant
-    /// Another server leads: see ``init(relayingIn:confirmsSessions:options:configuration:lastZxid:history:now:)``.
+    /// Whether this server is a follower that only relays its leader's commits to observers.
     private var isRelay = false
-    /// What learners are told, see ``LeaderInfo``. A relay can only say what its leader says.
+    /// The flag that is sent to learners in ``LeaderInfo``. A relay passes on its leader's value.
     private var confirmsSessions = true
 
     private var actions: [LeaderAction] = []
-    /// What was handed out last. The two arrays take turns, so that neither is allocated again.
+    /// The array that was last handed to the caller. It alternates with `actions` to avoid allocations.
     private var taken: [LeaderAction] = []
 
-    /// Begins where the election ended.
+    /// Creates the machine for a server that has just won an election.
     ///
     /// - Parameters:
-    ///   - lastSeen: a newer configuration than `configuration` that was proposed earlier and perhaps never came into force;
-    ///     this leader brings it into force.
-    ///   - lastZxid: the newest transaction in the own log, or the begin of an epoch that was led or followed since.
-    ///   - history: the end of the own log; one that does not end with its newest transaction is not used.
+    ///   - lastSeen: a configuration newer than `configuration` that was proposed earlier and perhaps never committed.
+    ///     This leader brings it into force.
+    ///   - lastZxid: the newest transaction in the local log, or the start of a later epoch in which this server took
+    ///     part.
+    ///   - history: the tail of the local log. It is ignored unless it ends with the newest transaction.
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, lastSeen: EnsembleConfiguration? = nil,
         acceptedEpoch: Int64, currentEpoch: Int64, lastZxid: Zxid, history: CommittedLog,
@@ -80,7 +81,8 @@ package struct LeaderMachine: Sendable {
     ) {
         (self.options, self.naming) = (options, naming)
         quorum = JointQuorum(configuration, leader: options.myID)
-        // The begin of an epoch is no transaction: a history may end before it and still be whole.
+        // A zxid with counter 0 marks the start of an epoch and has no transaction, so a complete history may end
+        // before it.
         let isWhole = history.last == lastZxid || (lastZxid.counter == 0 && history.last < lastZxid)
         self.history = isWhole ? history : CommittedLog(after: lastZxid, options: options)
         window = SendWindow(leastBytes: options.sendWindowBytes)
@@ -101,10 +103,13 @@ package struct LeaderMachine: Sendable {
         }
     }
 
+    /// Creates a relay, with which a follower serves observers in the leader's place. The epoch is already fixed,
+    /// commits come from the leader, and the observers' requests are forwarded to it.
+    ///
     /// - Parameters:
-    ///   - epoch: in which this server follows.
-    ///   - confirmsSessions: whether the leader does, see ``LeaderInfo``.
-    ///   - lastZxid: the newest transaction that this server has applied, or the begin of the epoch.
+    ///   - epoch: the epoch in which this server follows.
+    ///   - confirmsSessions: the flag from the leader's ``LeaderInfo``.
+    ///   - lastZxid: the newest transaction that this server has applied, or the start of the epoch.
     package init(
         relayingIn epoch: Int64, confirmsSessions: Bool, options: EnsembleOptions,
         configuration: EnsembleConfiguration, lastZxid: Zxid, history: CommittedLog,
@@ -129,7 +134,7 @@ package struct LeaderMachine: Sendable {
         return taken
     }
 
-    /// When ``tick(now:extraBeats:)`` is wanted next.
+    /// When ``tick(now:extraBeats:)`` is due next.
     package var nextDeadline: Instant {
         switch phase {
         case .steppedDown: .distantFuture
@@ -138,20 +143,20 @@ package struct LeaderMachine: Sendable {
         }
     }
 
-    /// What NEWLEADER carries, and learners acknowledge it with: the begin of the epoch.
+    /// The epoch's zxid with counter 0, which NEWLEADER and its ACK carry.
     package var epochStart: Zxid { Zxid(rawValue: epoch << 32) }
 
     /// The zxid of the next proposal; `nil` when the epoch has no more.
     package var nextZxid: Zxid? { tracker.lastProposed.successor }
 
-    /// Whether a learner may still need what stands in the logs.
+    /// Whether a learner is catching up, and so may still need the log files.
     package var isCatchingSomebodyUp: Bool { learners.contains { $0.stage == .synchronising } }
 
     package var pending: PendingConfiguration? { quorum.pending }
-    /// Followers that are up to date, voters or not, and this server.
+    /// This server and all followers that are up to date, including non-voting ones.
     package var syncedServers: [ServerID] { [options.myID] + learners.syncedFollowers }
     package var report: LeaderReport { learners.report(under: quorum.configuration, started: started) }
-    /// The learners that have said who they are.
+    /// A status report for each learner that has identified itself.
     package var learnerReports: [LearnerReport] { learners.reports(epochStart: epochStart) }
 
     // MARK: Connections
@@ -171,7 +176,8 @@ package struct LeaderMachine: Sendable {
     package mutating func received(_ bytes: Span<UInt8>, on link: LinkID, now: Instant) {
         guard let slot = slot(of: link) else { return }
         learners[slot].received(bytes, now: now)
-        // A row of acknowledgements is counted at once: the proposals of a batch are committed, told and applied together.
+        // Consecutive ACKs are counted together, so that their proposals are committed, announced and applied as one
+        // batch.
         var hasUncounted = false
         do throws(QuorumPacketError) {
             while phase != .steppedDown, let packet = try learners[slot].nextPacket() {
@@ -198,7 +204,8 @@ package struct LeaderMachine: Sendable {
             case .ackEpoch where learners[slot].stage == .informed:
                 acknowledgeEpoch(try AckEpoch(packet.data), lastZxid: packet.zxid, slot: slot, now: now)
             case .ping where learners[slot].stage >= .synchronising:
-                // What a learner has to say and one answer does not hold comes ahead of it, without a zxid.
+                // A ping without a zxid answers no PING. It is an unsolicited heartbeat, or carries sessions that did
+                // not fit into the reply.
                 if packet.zxid != QuorumPacket.noZxid { answeredPing(slot, now: now) }
                 let touches = try SessionTouches.decode(packet.data)
                 if !touches.isEmpty { actions.append(.touched(learners[slot].link, touches)) }
@@ -219,7 +226,7 @@ package struct LeaderMachine: Sendable {
 
     // MARK: Discovery (QuorumProtocol.md, section 7.1)
 
-    /// FOLLOWERINFO or OBSERVERINFO: the first packet of a learner.
+    /// Handles a learner's first packet, FOLLOWERINFO or OBSERVERINFO.
     private mutating func introduce(_ info: LearnerInfo, _ packet: QuorumPacket, slot: Int, now: Instant) {
         let isObserver = packet.kind == .observerInfo
         guard isObserver || !isRelay else { return drop(slot, .onlyObservers) }
@@ -235,7 +242,8 @@ package struct LeaderMachine: Sendable {
         }
         let isBlind = info.protocolVersion < LearnerInfo.protocolVersion && !isObserver
         if isBlind, learners.contains(where: { $0.serverID == server && $0.knowsEpochs && $0.isKnown }) {
-            // One packet, sent blindly, must not cast doubt on what a follower has acknowledged.
+            // The legacy protocol needs no handshake. One such packet must not invalidate a connected follower's
+            // acknowledgements.
             return drop(slot, .numberInUse(server))
         }
         let accepted = Int64(packet.zxid.rawValue >> 32)
@@ -247,14 +255,15 @@ package struct LeaderMachine: Sendable {
             }
             return inform(slot, now: now)
         }
-        // A stranger must not use up the numbers of epochs: one that has promised more than this leader offers goes away.
+        // Only listed servers raise the epoch, so that an outsider cannot exhaust the epoch numbers. An unlisted server
+        // that has promised a higher epoch disconnects by itself.
         if quorum.isMember(server) { epoch = max(epoch, accepted + 1) }
         if let voter = voter(slot) { supporters.insert(voter) }
         chooseEpoch(now: now)
     }
 
-    /// Lets servers in that have lost data, once a quorum of the others has followed since they came. Otherwise a leader that
-    /// has been replaced could go on with the help of one that has forgotten so.
+    /// Admits learners that have lost data, once a quorum has confirmed this leader since they connected. Otherwise a
+    /// deposed leader could regain a quorum through a server that has forgotten the newer leader.
     private mutating func admitHeld(now: Instant) {
         for slot in learners.indices where learners[slot].stage == .connected {
             guard let (packet, since) = learners[slot].held, let followedAt, since <= followedAt else { continue }
@@ -265,21 +274,22 @@ package struct LeaderMachine: Sendable {
         }
     }
 
-    /// Whether a voter has promised a later epoch to a leader that came to nothing. It will not follow in this one, so without
-    /// another election the ensemble would be one server short for good. A voter that is connected has another epoch: whoever
-    /// comes under its name besides does not disturb.
+    /// Whether a voter has promised a later epoch to a candidate that failed. That voter cannot follow in this epoch,
+    /// so the ensemble would stay one server short without a new election. The claim is ignored if a voter with the
+    /// same id is already connected.
     private func cannotFollow(_ voter: ServerID, accepted: Int64, slot: Int) -> Bool {
         guard phase == .leading, accepted > epoch, accepted < Self.lastEpoch else { return false }
         return !learners.indices.contains { $0 != slot && learners[$0].serverID == voter && learners[$0].isKnown }
     }
 
-    /// Fixes the epoch as soon as a quorum has reported; it is above everything any of them has promised.
+    /// Fixes the new epoch once a quorum has reported. The epoch exceeds every epoch that those servers have promised.
     private mutating func chooseEpoch(now: Instant) {
         guard phase == .gatheringEpochs, hasSupport else { return }
         enter(.awaitingEpochAcks, now: now)
         actions.append(.saveAcceptedEpoch(epoch))
         if options.reconfigEnabled, quorum.configuration.version == 0, pending == nil {
-            // From its first leader on, an ensemble's configuration takes precedence over any that was never in force.
+            // The first leader gives the configuration a version, so that it takes precedence over configurations that
+            // were never in force.
             quorum.propose(quorum.configuration.with(version: epochStart.rawValue), at: .zero)
         }
         for slot in learners.indices where learners[slot].stage == .introduced { inform(slot, now: now) }
@@ -303,7 +313,7 @@ package struct LeaderMachine: Sendable {
     /// Sends LEADERINFO.
     private mutating func inform(_ slot: Int, now: Instant) {
         guard learners[slot].knowsEpochs else {
-            // Its first packet said all that there is to know.
+            // A legacy learner sends no ACKEPOCH, so its epoch and zxid are taken from its first packet.
             let zxid = learners[slot].lastZxid
             return acknowledgeEpoch(AckEpoch(currentEpoch: zxid.rawValue >> 32), lastZxid: zxid, slot: slot, now: now)
         }
@@ -314,19 +324,19 @@ package struct LeaderMachine: Sendable {
         learners[slot].stream.send(QuorumPacket(.leaderInfo, zxid: epochStart, data: info.data).bytes, into: &actions)
     }
 
-    /// ACKEPOCH: what the learner has.
+    /// Handles ACKEPOCH, in which a learner reports its current epoch and last zxid.
     private mutating func acknowledgeEpoch(_ ack: AckEpoch, lastZxid: Zxid, slot: Int, now: Instant) {
         let isOpen = phase == .awaitingEpochAcks
         if isOpen, let current = ack.currentEpoch {
-            // A server that is about to join cannot be elected, and need not be: it does not know the change to be in force,
-            // so whatever it has of this epoch was committed by the old voters, or not at all.
+            // A joining server may be ahead of this leader. It cannot be elected and need not be: it has not seen the
+            // reconfiguration commit, so its transactions of this epoch were committed by the old voters or not at all.
             let isJoining = voter(slot).map { !quorum.configuration.isVoter($0) } ?? false
             guard (current, isJoining ? .zero : lastZxid) <= own else {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
         }
         guard hear(ack.history, slot: slot) else { return }
-        // A learner that has nothing to show does not support anybody's history.
+        // A learner without data, or without a new promise, does not count towards the quorum.
         if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
             supporters.insert(voter)
         }
@@ -341,7 +351,8 @@ package struct LeaderMachine: Sendable {
 
     private mutating func considerEpochAcks(now: Instant) {
         guard phase == .awaitingEpochAcks, hasSupport else { return }
-        // Servers that have lost their disks rely on it, and a leader that paused has had no tick yet.
+        // Check the deadline here too, because a paused leader has had no tick. Servers that have lost their disks rely
+        // on this deadline.
         guard now < phaseDeadline else { return stepDown(tooLate) }
         enter(.awaitingAcks, now: now)
         naming?.propose(in: epoch, behind: own.lastZxid, by: options.myID, quorum: quorum)
@@ -361,7 +372,7 @@ package struct LeaderMachine: Sendable {
         for slot in learners.indices where learners[slot].stage == .epochAcknowledged { synchronise(slot, now: now) }
     }
 
-    /// The own history is the epoch's from now on, and that is durable.
+    /// The current epoch is durable, so the leader's log is now the initial history of the epoch.
     package mutating func savedCurrentEpoch(now: Instant) {
         guard phase == .awaitingAcks else { return }
         supporters.insert(options.myID)
@@ -373,7 +384,7 @@ package struct LeaderMachine: Sendable {
 
     // MARK: The id of the history
 
-    /// Takes the claim in ACKEPOCH; `false` if the learner is sent away.
+    /// Handles the history id in ACKEPOCH. Returns `false` if the learner was dropped because its id differs.
     private mutating func hear(_ other: HistoryClaim?, slot: Int) -> Bool {
         guard let other, let before = naming?.claim else { return true }
         if let id = naming?.rival(in: other) {
@@ -391,14 +402,14 @@ package struct LeaderMachine: Sendable {
         return true
     }
 
-    /// A voter has the epoch on its disk, and the id with it.
+    /// Records that a voter has stored the history id with the epoch, and announces the id once a quorum has.
     private mutating func countID(of voter: ServerID) {
         guard !isRelay, naming?.stored(by: voter, quorum: quorum) == true, let naming else { return }
         actions.append(.saveClaim(naming.claim))
         announce(naming.claim)
     }
 
-    /// Tells learners that serve already of an id that is settled, with another UPTODATE.
+    /// Sends a settled history id to the learners that already serve, in a second UPTODATE.
     package mutating func announce(_ claim: HistoryClaim) {
         naming?.claim = claim
         for slot in learners.indices where learners[slot].stage == .serving && learners[slot].knowsIDs {
@@ -408,7 +419,7 @@ package struct LeaderMachine: Sendable {
 
     // MARK: Synchronisation (QuorumProtocol.md, sections 7.2 to 7.4)
 
-    /// Chooses how, and begins.
+    /// Chooses how a learner catches up (DIFF, TRUNC or SNAP), and starts sending.
     private mutating func synchronise(_ slot: Int, now: Instant) {
         let last = learners[slot].lastZxid
         let plan = SyncPlan(learner: last, lastProcessed: tracker.lastCommitted, log: history, options: options)
@@ -417,16 +428,16 @@ package struct LeaderMachine: Sendable {
         }
         learners[slot].enter(.synchronising, now: now)
         if let voter = voter(slot) {
-            // It may cut off again what it acknowledged over an earlier connection.
+            // Forget the voter's ACKs from an earlier connection, because it may now truncate those transactions.
             tracker.forget { $0 == voter }
             if learners.doubtOtherLinks(of: slot, through: tracker.lastProposed) { confirm(now: now) }
         }
         learners[slot].stream.begin(plan, after: last, source(for: slot, now: now), into: &actions)
     }
 
-    /// Everything that was sent on a connection has left this server: there is room for more of what the learner missed.
+    /// A connection's output has drained, so the learner can be sent more of the transactions that it missed.
     ///
-    /// Needed after at least ``EnsembleOptions/learnerBurstBytes`` were sent at one time; more often does no harm.
+    /// The call is required after a burst of at least ``EnsembleOptions/learnerBurstBytes``. Extra calls are harmless.
     package mutating func drained(_ link: LinkID, now: Instant) {
         guard let slot = slot(of: link) else { return }
         if !learners[slot].stream.isOpen,
@@ -439,7 +450,7 @@ package struct LeaderMachine: Sendable {
 
     /// A part of the logs was read, see ``LeaderAction/needHistory(_:after:through:isFirst:)``.
     ///
-    /// - Parameter proposals: at least two, or all there are; `nil` if they are not to be had.
+    /// - Parameter proposals: at least two transactions, or all that exist; `nil` if the logs are unavailable.
     package mutating func historyRead(_ link: LinkID, proposals: [Proposal]?, now: Instant) {
         guard let slot = slot(of: link) else { return }
         let source = source(for: slot, now: now)
@@ -447,8 +458,8 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// A snapshot that contains exactly everything up to a transaction is at hand: the machine announces it, the caller
-    /// streams it, calls ``drained(_:now:)`` now and then, and ``snapshotSent(_:now:)`` at the end.
+    /// A snapshot that is exact at `zxid` is ready, and the machine sends SNAP. The caller then streams the snapshot,
+    /// calls ``drained(_:now:)`` as it progresses, and calls ``snapshotSent(_:now:)`` at the end.
     package mutating func snapshotReady(_ link: LinkID, zxid: Zxid, now: Instant) {
         guard let slot = slot(of: link) else { return }
         learners[slot].stream.snapshotReady(at: zxid, source(for: slot, now: now), into: &actions)
@@ -462,13 +473,14 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// - Parameter mayOpen: whether DIFF, TRUNC or SNAP may be sent. Their offer costs the decoding of a transaction.
+    /// - Parameter mayOpen: whether DIFF, TRUNC or SNAP may be sent. Only those need the history offer, which costs
+    ///   decoding a transaction.
     private func source(for slot: Int, mayOpen: Bool = true, now: Instant) -> LearnerStream.Source {
         let learner = learners[slot]
-        // What a learner is told here it brings into force, so a change that is not committed must not be in it, except for
-        // one that comes into force together with this leader.
+        // A learner adopts the configuration in NEWLEADER. So an uncommitted configuration is sent only before
+        // activation, when it takes effect together with this leader.
         let told = phase < .leading ? pending?.configuration ?? quorum.configuration : quorum.configuration
-        // Those that do not know epochs do not know configurations either.
+        // Legacy learners without the epoch handshake do not understand configurations either.
         let text = learner.knowsEpochs ? Array(told.text.utf8) : nil
         return LearnerStream.Source(
             history: history, lastCommitted: tracker.lastCommitted,
@@ -479,7 +491,7 @@ package struct LeaderMachine: Sendable {
             deadline: now.advanced(byMilliseconds: options.initMilliseconds))
     }
 
-    /// The leader does not give up as long as a voter gets on.
+    /// Extends the phase's deadline while a voter is making progress in catching up.
     private mutating func noticeProgress(_ slot: Int) {
         guard phase == .awaitingAcks, learners[slot].stage == .synchronising, voter(slot) != nil else { return }
         phaseDeadline = max(phaseDeadline, learners[slot].stream.deadline)
@@ -520,7 +532,8 @@ package struct LeaderMachine: Sendable {
             if learners.contains(where: { $0.held != nil }) { confirm(now: now) }
             return admitHeld(now: now)
         }
-        // The learners bring the change into force too, and must hear of that before this server leaves its role.
+        // This comes after UPTODATE, because the learners must adopt the configuration too before this server gives up
+        // the lead.
         adoptPending(leader: leader, now: now)
     }
 
@@ -540,10 +553,10 @@ package struct LeaderMachine: Sendable {
     /// Adapts the send window to the round-trip time of the farthest voter.
     package mutating func setRoundTrip(milliseconds: Int64) { window.setRoundTrip(milliseconds: milliseconds) }
 
-    /// Sends proposals to all followers; the zxid of the first is ``nextZxid``. Only after
-    /// ``LeaderAction/activate(epoch:)``.
+    /// Sends proposals to all followers. Call it only after ``LeaderAction/activate(epoch:)``, starting at
+    /// ``nextZxid``.
     ///
-    /// The caller logs them as well and reports that with ``synced(through:now:)``.
+    /// The caller also logs the proposals, and reports their sync with ``synced(through:now:)``.
     package mutating func propose(_ proposals: [Proposal], now: Instant) {
         guard phase == .leading, !proposals.isEmpty else { return }
         for proposal in proposals { tracker.append(proposal) }
@@ -551,7 +564,7 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// The own log is durable up to here: the own acknowledgement.
+    /// The leader's log is durable up to `zxid`, which counts as the leader's own acknowledgement.
     package mutating func synced(through zxid: Zxid, now: Instant) {
         guard phase == .leading else { return }
         tracker.acknowledge(zxid, by: options.myID)
@@ -559,21 +572,21 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// - Returns: whether it acknowledges a proposal.
+    /// Handles an ACK, and returns whether it acknowledges a proposal.
     private mutating func acknowledge(_ zxid: Zxid, slot: Int, now: Instant) -> Bool {
         if zxid == epochStart { acknowledgeNewLeader(slot, now: now) }
-        // Nobody can have logged what was not proposed.
+        // Ignore an ACK for a zxid that was never proposed.
         guard zxid.counter != 0, zxid <= tracker.lastProposed else { return false }
         learners[slot].acknowledged(zxid)
         return true
     }
 
     private mutating func commitAfterAcknowledgements(of slot: Int, now: Instant) {
-        // What was logged before the new epoch was adopted does not count yet: after a crash the learner would stand for its
-        // old epoch, and lose against servers that never saw the proposal.
+        // A learner's ACKs count only after it has stored the new epoch. Otherwise it would vote with its old epoch
+        // after a crash, and lose against servers that never saw the proposal.
         guard learners[slot].stage == .acknowledged || learners[slot].stage == .serving else { return }
         countAcknowledgement(slot)
-        // Every follower acknowledges; for most of them the quorum was there before.
+        // Skip the search for a commit point if the ACK is for proposals that are committed already, as many are.
         if learners[slot].acknowledgedThrough > tracker.lastCommitted { commitAcknowledged(now: now) }
     }
 
@@ -584,14 +597,14 @@ package struct LeaderMachine: Sendable {
 
     // MARK: Commits
 
-    /// Takes the next ``commitStep``.
+    /// Commits the proposals that were postponed because the last ``commitStep`` was used up.
     package mutating func commitMore(now: Instant) {
         guard hasMoreToCommit else { return }
         commitAcknowledged(now: now)
         sweep()
     }
 
-    /// Commits what a quorum has, strictly in order.
+    /// Commits, in order, the proposals that a quorum has acknowledged.
     private mutating func commitAcknowledged(now: Instant) {
         hasMoreToCommit = false
         guard phase == .leading, !isRelay else { return }
@@ -600,7 +613,8 @@ package struct LeaderMachine: Sendable {
         let change = quorum.pending?.zxid
         var (step, point) = (commitStep, tracker.commitPoint(under: quorum))
         while tracker.lastCommitted < point, !step.isUsedUp {
-            // A quorum has acknowledged a proposal that was made after they came.
+            // A quorum has acknowledged a proposal made after these syncs arrived, which proves that this server still
+            // led then.
             if hasSyncs { answerSyncs(askedThrough: .distantFuture) }
             guard let first = tracker.commitFirst() else { break }
             step.count(bytes: first.byteCount)
@@ -631,10 +645,10 @@ package struct LeaderMachine: Sendable {
 
     // MARK: Reconfiguration
 
-    /// Announces that the next proposal changes the configuration. Until it is committed, it and everything behind it needs
-    /// a quorum of both.
+    /// Announces that the next proposal is a reconfiguration. Until it is committed, it and all later proposals need
+    /// quorums of both configurations.
     ///
-    /// The caller has checked the change, and that there is none under way.
+    /// The caller has validated the reconfiguration, and checked that no other is pending.
     package mutating func reconfigure(to configuration: EnsembleConfiguration, at zxid: Zxid) {
         guard phase == .leading else { return }
         precondition(pending == nil && zxid == nextZxid, "a change at \(zxid) behind \(tracker.lastProposed)")
@@ -642,10 +656,11 @@ package struct LeaderMachine: Sendable {
         updateLease()
     }
 
-    /// Nothing is proposed behind a change before that is in force: whoever has a later transaction knows that it is.
+    /// Whether the caller may propose. Proposals pause while a reconfiguration is uncommitted, so that any server with
+    /// a later transaction knows that the reconfiguration was committed.
     package var takesProposals: Bool { phase == .leading && quorum.pending?.zxid == nil }
 
-    /// The proposal of the pending configuration is committed.
+    /// Commits the pending reconfiguration, and designates the server that leads under it.
     private mutating func activate(_ proposal: Proposal, now: Instant) {
         let servers = pending?.configuration.voters.filter { tracker.acknowledged(by: $0) ?? .zero >= proposal.zxid }
         let leader = quorum.designatedLeader(among: servers ?? []) { tracker.acknowledged(by: $0) ?? .zero }
@@ -655,7 +670,8 @@ package struct LeaderMachine: Sendable {
         adoptPending(leader: leader, now: now)
     }
 
-    /// If another server leads from now on, this one commits nothing more, and waits until the learners have left.
+    /// Installs the pending configuration. If another server leads under it, this one stops committing and waits for
+    /// its learners to leave.
     private mutating func adoptPending(leader: ServerID, now: Instant) {
         guard let coming = pending?.configuration else { return }
         quorum.install(coming)
@@ -670,24 +686,29 @@ package struct LeaderMachine: Sendable {
 
     private mutating func forward(_ request: ForwardedRequest, _ identities: [Identity], slot: Int, now: Instant) {
         learners[slot].forwardedAt = now
-        // The learner is about to leave a leader that retires, and its clients will ask again.
+        // A retiring leader drops requests. The learner is about to leave, and its clients will retry.
         guard phase == .leading else { return }
-        // A sync changes nothing.
+        // A sync causes no commit, so it does not affect the order in which learners are told of commits.
         if request.operation != .sync || isRelay { learners.lastForwarder = learners[slot].link }
         actions.append(.forwarded(learners[slot].link, request, identities))
     }
 
-    /// Whether a client's session is alive and belongs to the learner now.
+    /// Tells a learner whether a session is alive and now belongs to that learner.
     package mutating func answer(_ answer: RevalidationAnswer, on link: LinkID, now: Instant) {
         guard let slot = slot(of: link), learners[slot].stage == .serving else { return }
         learners[slot].stream.send(QuorumPacket(.revalidate, data: answer.data).bytes, into: &actions)
         sweep()
     }
 
-    /// A learner's client wants its server to have what was committed before now. The answer goes behind the COMMIT of that, and
-    /// before the next one: the client may have asked for more meanwhile, and must hear in its own order.
+    /// Handles a sync that a learner has forwarded. The reply goes after the COMMIT of `last` and before the next
+    /// COMMIT, because the client may have sent further writes and must get its replies in order.
     ///
-    /// - Parameter last: the last transaction that was made when the sync came, whether it has been proposed or not.
+    /// The reply also needs proof that no other server led when the client asked. Any of three facts suffices: the
+    /// asking follower and this server form a quorum, ``leadsThrough`` covers the sync's arrival, or a quorum has
+    /// acknowledged a later proposal.
+    ///
+    /// - Parameter last: the last transaction that had been prepared when the sync arrived, even if it is not proposed
+    ///   yet.
     package mutating func sync(on link: LinkID, behind last: Zxid, now: Instant) {
         guard phase == .leading, let slot = learners.slot(of: link), learners[slot].stage == .serving else { return }
         let asker = voter(slot)
@@ -699,12 +720,12 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// Whether somebody waits for the last transaction that was committed.
+    /// Whether a forwarded sync waits for a transaction that is now committed.
     private var isSyncAwaited: Bool {
         learners.contains { $0.awaitedBySync.map { $0 <= tracker.lastCommitted } ?? false }
     }
 
-    /// Answers what waited for a transaction that is committed now, behind its COMMIT.
+    /// Answers the syncs that arrived by `askedThrough` and whose transactions are committed.
     private mutating func answerSyncs(askedThrough: Instant) {
         for slot in learners.indices {
             learners[slot].answerSyncs(committed: tracker.lastCommitted, askedThrough: askedThrough, into: &actions)
@@ -713,7 +734,7 @@ package struct LeaderMachine: Sendable {
 
     // MARK: Heartbeats and timeouts (QuorumProtocol.md, section 7.5)
 
-    /// Time has passed. To be called at least at ``nextDeadline``; more often does no harm.
+    /// Runs heartbeats and timeouts. Call it no later than ``nextDeadline``; extra calls are harmless.
     ///
     /// - Parameter extraBeats: how many heartbeats more than usual servers may miss.
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
@@ -723,7 +744,7 @@ package struct LeaderMachine: Sendable {
         guard phase != .steppedDown else { return }
         if now >= lease.nextPing { pingAll(now: now) }
         guard now >= nextPass else { return }
-        // After a pause one pass is enough.
+        // Schedule from `now`, so that passes missed during a pause are not made up.
         nextPass = now.advanced(byMilliseconds: max(1, options.tickMilliseconds / 2))
         passes &+= 1
         for slot in learners.indices {
@@ -734,10 +755,10 @@ package struct LeaderMachine: Sendable {
         if !isRelay { checkQuorum(now: now) }
     }
 
-    /// A voter looks for a leader, as a notification of it shows.
+    /// A vote shows that a voter is still looking for a leader.
     ///
-    /// While epochs are still gathered that means that it may never come: it cannot reach this server, or is ahead of it;
-    /// see ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
+    /// If this leader is still gathering epochs, that voter may never connect, because it cannot reach this server or
+    /// is ahead of it. See ``EnsembleOptions/maximumWaitForEpochMilliseconds``.
     ///
     /// - Parameter delayMilliseconds: how long the network and the disks can hold up a healthy follower.
     package mutating func voterIsLooking(_ server: ServerID, delayMilliseconds: Int64 = 0, now: Instant) {
@@ -759,14 +780,14 @@ package struct LeaderMachine: Sendable {
         return "\(missing) within \(options.initMilliseconds) ms"
     }
 
-    /// - Parameter limit: for how many beats a follower may be silent.
+    /// Sends a heartbeat, and steps down if no quorum has been heard for `limit` beats.
     private mutating func beat(now: Instant, limit: Int) {
         nextBeat = now.advanced(byMilliseconds: options.beatMilliseconds)
         pingAll(now: now)
         guard !isRelay else { return }
         for slot in learners.indices { learners[slot].beat() }
         let hearsQuorum = quorum.decidesWithLeader { learners.hasFollower($0) { $0.wasHeard(within: limit) } }
-        // If the others cannot do without this server, an election helps nobody.
+        // An election is pointless if the followers cannot form a quorum without this server.
         guard isDispensable, !hearsQuorum else { return }
         actions.append(.standAside)
         stepDown("quorum lost: no quorum was heard for \(Int64(limit) * options.beatMilliseconds) ms")
@@ -790,18 +811,18 @@ package struct LeaderMachine: Sendable {
         commitAcknowledged(now: now)
     }
 
-    /// Whether the others can go on without this server.
+    /// Whether the followers form a quorum without this leader.
     package var isDispensable: Bool {
         phase == .leading && quorum.decides { $0 != options.myID && learners.hasFollower($0) { $0.stage == .serving } }
     }
 
-    /// Steps down if too few are left.
+    /// Steps down if the connected followers no longer make a quorum.
     private mutating func checkQuorum(now: Instant) {
         switch phase {
         case .gatheringEpochs, .steppedDown: return
         case .awaitingEpochAcks, .awaitingAcks:
-            // A quorum was here and is not any more, or cannot count. It may come back at once; if not, waiting for the end
-            // of the phase only keeps the others from finding a leader.
+            // The quorum has disconnected, or its promises cannot be counted. It gets half a tick to return, because
+            // waiting for the phase's deadline would only delay the next election.
             guard phase == .awaitingEpochAcks ? canGetEpochAcks : isConnectedToQuorum else {
                 let since = quorumMissingSince ?? now
                 quorumMissingSince = since
@@ -812,7 +833,7 @@ package struct LeaderMachine: Sendable {
             }
             quorumMissingSince = nil
         case .leading:
-            // Every second pass is a tick.
+            // Check once per tick, which is every second pass.
             if passes.isMultiple(of: 2), !isConnectedToQuorum { stepDown("quorum lost: too few followers are left") }
         case .retiring:
             if !isConnectedToQuorum || now >= phaseDeadline {
@@ -821,8 +842,8 @@ package struct LeaderMachine: Sendable {
         }
     }
 
-    /// Whether the voters that have acknowledged the epoch, and those that still may, decide. One that had promised the epoch
-    /// before never will: its promise may have been to another leader.
+    /// Whether the voters that have acknowledged the epoch, or still may, form a quorum. A voter that had promised this
+    /// epoch earlier never counts, because it may have promised it to another leader.
     private var canGetEpochAcks: Bool {
         quorum.decidesWithLeader {
             supporters.contains($0) || learners.hasFollower($0) { $0.isKnown && $0.stage <= .informed }
@@ -833,23 +854,23 @@ package struct LeaderMachine: Sendable {
 
     // MARK: The lease
 
-    /// The latest moment at which a quorum is known to have followed this leader: no other had begun to lead before it, so a
-    /// session that was heard of then is not ended sooner than its time-out says. `nil` before there is such a moment.
+    /// The latest time at which a quorum is known to have followed this leader; `nil` before the first confirmation. No
+    /// other leader existed before that time, so a session that was active then cannot expire before its timeout.
     package var followedAt: Instant? { phase == .leading ? lease.followedAt : nil }
 
-    /// No other server has begun to lead before this moment, or will.
+    /// The end of the lease. No other server can begin to lead before this time.
     package var leadsThrough: Instant { phase == .leading ? lease.end ?? .start : .start }
 
-    /// A PING was answered, or other quorums decide.
+    /// Recomputes the lease after a ping reply, a disconnection or a change of the configuration.
     private mutating func updateLease() {
         guard !isRelay else { return }
         lease.update(learners.indices.compactMap { voter($0) == nil ? nil : learners[$0].promise }, quorum: quorum)
     }
 
-    /// Asks the followers for a sign of life, so that ``followedAt`` comes to this moment soon.
+    /// Pings the followers soon, so that ``followedAt`` advances to at least `now`.
     package mutating func confirm(now: Instant) { if phase == .leading, lease.confirm(now: now) { pingAll(now: now) } }
 
-    /// A client waits until ``leadsThrough`` has come to this moment, and more may follow.
+    /// Extends the lease to cover a sync that arrived at `now`, and keeps renewing it for further syncs.
     package mutating func confirmForSync(now: Instant) {
         if phase == .leading, lease.extend(now: now) { pingAll(now: now) }
     }
@@ -858,7 +879,7 @@ package struct LeaderMachine: Sendable {
 
     /// Tells the observers of transactions that the leader has committed, in order.
     ///
-    /// - Parameter leader: who leads under the configuration that the last of them brings into force; `nil` if it brings none.
+    /// - Parameter leader: the designated leader if the last transaction is a reconfiguration; otherwise `nil`.
     package mutating func relay(_ proposals: [Proposal], activating leader: ServerID?, now: Instant) {
         guard phase == .leading, let last = proposals.last else { return }
         for proposal in proposals { history.append(proposal) }
@@ -870,20 +891,20 @@ package struct LeaderMachine: Sendable {
         sweep()
     }
 
-    /// Whether an observer has heard from another server of transactions that have not come here yet. What was logged in this epoch
-    /// will be committed as long as it lasts: the observer waits, instead of losing it.
+    /// Whether an observer already has transactions of this epoch that this relay has not committed yet. They will
+    /// commit if the epoch lasts, so the observer waits instead of truncating them.
     private func isAhead(_ slot: Int) -> Bool {
         isRelay && learners[slot].lastZxid > tracker.lastCommitted && learners[slot].lastZxid.epoch == epochStart.epoch
     }
 
-    /// The leader's answer to a sync that an observer has sent: it has everything that was committed before.
+    /// Passes the leader's sync reply to an observer, which has been sent all earlier commits.
     package mutating func answerSync(on link: LinkID) {
         guard let slot = learners.slot(of: link), learners[slot].stage == .serving else { return }
         learners[slot].stream.send(ConnectedLearner.syncAnswer, into: &actions)
         sweep()
     }
 
-    /// Another configuration is in force.
+    /// Tells a relay that a new configuration is in force.
     package mutating func adopted(_ next: EnsembleConfiguration) { quorum.install(next) }
 
     /// Whether a connection is one of this machine's.
@@ -898,7 +919,7 @@ package struct LeaderMachine: Sendable {
 
     private mutating func drop(_ slot: Int, _ end: LinkEnd) { learners[slot].stream.close(end, into: &actions) }
 
-    /// Ends an event: slots stay what they are until then.
+    /// Removes closed connections. It runs at the end of an event, so that slot numbers stay valid during the event.
     private mutating func sweep() { if learners.removeClosed() { updateLease() } }
 
     private mutating func stepDown(_ reason: String) {
@@ -907,7 +928,7 @@ package struct LeaderMachine: Sendable {
         actions.append(.stepDown(reason: reason))
     }
 
-    /// The number under which a learner's word counts; `nil` for those that have no say.
+    /// Returns the learner's id if it is a voter; otherwise `nil`.
     private func voter(_ slot: Int) -> ServerID? {
         let server = learners[slot].serverID
         return !learners[slot].isObserver && quorum.isVoter(server) ? server : nil

@@ -1,12 +1,12 @@
 import ConclaveCore
 
-/// What operators ask a leader for.
+/// A leader's status, for monitoring.
 package struct LeaderReport: Equatable, Sendable {
-    /// Connections of learners, of whatever kind and however far they are.
+    /// The number of connected followers and observers, in any stage.
     package var learners = 0
     package var syncedFollowers = 0
     package var syncedObservers = 0
-    /// Followers that are up to date and in no list of voters.
+    /// The number of up-to-date followers that are not voters.
     package var syncedNonVoters = 0
     package var pendingSyncs = 0
     package var started = Instant.start

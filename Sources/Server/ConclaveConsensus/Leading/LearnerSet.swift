@@ -1,18 +1,18 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A leader's connections, and the fan-out to them: a packet for all learners is encoded once.
+/// A leader's connections to its learners. A packet for all learners is encoded only once.
 ///
-/// A closed connection keeps its slot until ``removeClosed()``, so that loops go on undisturbed. Loops on the path of a write
-/// go over slots, because a loop over learners copies each.
+/// A closed connection keeps its slot until ``removeClosed()``, so that indices stay valid during loops. Loops on the
+/// write path use indices, because iterating over the learners would copy each one.
 struct LearnerSet: Sendable {
-    /// How many bytes of proposals are joined for one order to send, about.
+    /// The approximate number of proposal bytes that are combined into one send action.
     private static let joinedBytes = 256 << 10
 
     private var learners: [ConnectedLearner] = []
-    /// Given to learners without a number, downwards.
+    /// The last id given to a learner that sent none. These ids count downwards.
     private var anonymousSerial: Int64 = -1
-    /// Who has sent the latest write of a client.
+    /// The connection that forwarded the latest client write.
     var lastForwarder: LinkID?
     private var proposalPackets = ByteWriter()
     private var commitPackets = ByteWriter()
@@ -34,13 +34,13 @@ struct LearnerSet: Sendable {
         contains { $0.serverID == server && !$0.isObserver && isMeant($0) }
     }
 
-    // MARK: Coming and going
+    // MARK: Connecting and disconnecting
 
     mutating func accept(_ link: LinkID, _ options: EnsembleOptions, now: Instant, into actions: inout [LeaderAction]) {
         guard slot(of: link) == nil else { return }
         if learners.count >= options.learnerLinkLimit {
             let end = LinkEnd.tooManyLinks(options.learnerLinkLimit)
-            // Whoever belongs here says so at once: the oldest one that is silent makes room.
+            // Real learners identify themselves at once, so evict the oldest connection that has not.
             guard let silent = learners.firstIndex(where: { $0.stage == .connected }) else {
                 return actions.append(.close(link, end))
             }
@@ -54,18 +54,20 @@ struct LearnerSet: Sendable {
         return ServerID(rawValue: anonymousSerial)
     }
 
-    /// A server has come back over this connection, and what it said over others may still be on its way. Or a stranger has come
-    /// under its number. Servers leave a connection before they make another, so an answered ping tells the two apart.
+    /// Stops counting ACKs up to `zxid` on other connections with the same server id.
     ///
-    /// - Returns: whether there are other connections.
+    /// Either the server has reconnected and those ACKs are stale, or an impostor uses its id. A server closes one
+    /// connection before it opens another, so a ping reply on the old connection tells the two cases apart.
+    ///
+    /// - Returns: whether there are such connections.
     mutating func doubtOtherLinks(of slot: Int, through zxid: Zxid) -> Bool {
         let others = indices.filter { $0 != slot && learners[$0].serverID == learners[slot].serverID }
         for other in others { learners[other].doubt(through: zxid) }
         return !others.isEmpty
     }
 
-    /// The server uses this connection now. Not sooner: a first packet with its number can come from anybody, and must not
-    /// part the leader from its follower.
+    /// Closes a server's older connections once it has synchronised on this one. Closing them sooner would let any peer
+    /// disconnect a follower with one packet that claims its id.
     mutating func closeEarlierLinks(of slot: Int, into actions: inout [LeaderAction]) {
         for other in indices where learners[other].link < learners[slot].link && learners[other].isKnown {
             guard learners[other].serverID == learners[slot].serverID else { continue }
@@ -73,14 +75,14 @@ struct LearnerSet: Sendable {
         }
     }
 
-    /// - Returns: whether there were any.
+    /// Removes the closed connections, and returns whether there were any.
     mutating func removeClosed() -> Bool {
         guard contains(where: { $0.stream.isClosed }) else { return false }
         learners.removeAll { $0.stream.isClosed }
         return true
     }
 
-    /// The limit on observers that catch up in the same way, if it is reached.
+    /// Returns the limit on concurrent observer snapshots or DIFFs, whichever `plan` needs, if that limit is reached.
     func exceededSyncLimit(_ plan: SyncPlan, _ options: EnsembleOptions) -> Int? {
         let isSnapshot = plan == .snapshot
         let limit = isSnapshot ? options.concurrentSnapshotLimit : options.concurrentDifferenceLimit
@@ -123,7 +125,8 @@ struct LearnerSet: Sendable {
             if learners[slot].isObserver { return learners[slot].inform(batch.informs.bytes, now: now, into: &actions) }
             learners[slot].stream.send(commitPackets.bytes, into: &actions)
         }
-        // Whoever answers a client hears of it last: when the client has its answer, the others show what it has written.
+        // The learner that replies to the client gets the commit last, so that the other servers already show the write
+        // when the client has its reply.
         let answering = lastForwarder.flatMap { slot(of: $0) }
         for slot in indices where slot != answering { tell(slot) }
         if let answering { tell(answering) }
@@ -140,7 +143,7 @@ struct LearnerSet: Sendable {
         }
     }
 
-    /// Tells observers of what another leader has committed.
+    /// Sends the leader's commits to the observers of this follower.
     mutating func relay(
         _ proposals: [Proposal], activating leader: ServerID?, now: Instant, into actions: inout [LeaderAction]
     ) {

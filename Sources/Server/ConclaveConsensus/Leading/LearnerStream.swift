@@ -1,52 +1,53 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a leader sends on one connection, and how it brings that learner up to date: QuorumProtocol.md, section 7.2.
+/// The leader's output to one learner, including the catch-up (QuorumProtocol.md, section 7.2).
 ///
-/// The order on the wire is: opening packet, snapshot, transactions that the learner missed, what is proposed but not
-/// committed, NEWLEADER, and then whatever happens.
+/// The order on the wire is: DIFF, TRUNC or SNAP; the snapshot; the missed transactions; the uncommitted proposals;
+/// NEWLEADER; and then live traffic.
 struct LearnerStream: Sendable {
-    /// What the leader has for this learner now. Never stored: the next write would have to copy the logs.
+    /// The leader's current data for this learner. It is never stored, because a retained reference would make the next
+    /// write copy the logs.
     struct Source {
         let history: CommittedLog
         let lastCommitted: Zxid
         let outstanding: RingBuffer<Proposal>
         let newLeader: QuorumPacket
         let offer: HistoryOffer?
-        /// What the learner's deadline becomes if it gets on.
+        /// The learner's new deadline if it makes progress.
         let deadline: Instant
     }
 
-    /// What stands between the queue and the connection.
+    /// What the queued packets are waiting for.
     private enum Gate: Sendable {
-        /// Nothing: packets go out at once.
+        /// Packets are sent at once.
         case open
-        /// The caller was asked for a snapshot. Nothing is queued: the snapshot will contain it.
+        /// A snapshot has been requested. New transactions are not queued, because the snapshot will contain them.
         case awaitingSnapshot
         /// The caller streams a snapshot.
         case streamingSnapshot
         /// The caller was asked for a part of the logs.
         case awaitingHistory(HistorySync)
-        /// A part of the logs was sent; when it has left, the next is asked for.
+        /// A part of the logs was sent. The next part is requested when the connection has drained.
         case drainingHistory(HistorySync)
-        /// A part of the queue was sent; when it has left, the next follows.
+        /// A burst from the queue was sent. The next burst follows when the connection has drained.
         case draining
     }
 
-    /// The begin of the learner's missing transactions comes from disk.
+    /// The progress of sending the oldest missing transactions, which are read from the logs on disk.
     fileprivate struct HistorySync: Sendable {
-        /// What was sent so far; before the first part the learner's own zxid.
+        /// The last zxid sent, or initially the learner's last zxid.
         var after: Zxid
-        /// Where the queue goes on.
+        /// The last zxid to read from disk. Later transactions come from the queue.
         let through: Zxid
-        /// What DIFF announces.
+        /// The zxid that the DIFF packet carries.
         let announced: Zxid
         var isFirst: Bool
     }
 
     private enum Item: Sendable {
         case packet([UInt8])
-        /// PROPOSAL and COMMIT.
+        /// A committed transaction, which is sent as PROPOSAL followed by COMMIT.
         case committed(Proposal)
         case newLeader([UInt8])
 
@@ -62,18 +63,19 @@ struct LearnerStream: Sendable {
     var serverID = ServerID(rawValue: -1)
     private let limits: (queueBytes: Int, burstBytes: Int, allowsHistorySync: Bool)
     private(set) var isClosed = false
-    /// For catching up. A learner that is still taking what it missed is not dead, however long that takes.
+    /// The deadline for catching up. All progress extends it, so a long catch-up does not time out.
     private(set) var deadline = Instant.distantFuture
     private var gate = Gate.open
     private(set) var isTakingSnapshot = false
     private var queue = RingBuffer<Item>()
     private(set) var queuedBytes = 0
     private(set) var newLeaderSent = false
-    /// The last transaction of the history that it was sent, or will have when the snapshot has come that it is being sent.
+    /// The last committed zxid that the learner was sent, either directly or in the snapshot that is being streamed.
     private(set) var sentThrough = Zxid.zero
-    /// It was sent more than committed transactions: what is not committed yet, or NEWLEADER.
+    /// Whether the learner has been sent anything beyond committed transactions, such as open proposals or NEWLEADER.
     private var isPastHistory = false
-    /// More came than may wait for it: nothing is queued until what it was sent has left, and it goes on from memory or the logs.
+    /// Whether the queue overflowed and was discarded. After the connection has drained, the catch-up resumes from
+    /// memory or the logs.
     private var isOverrun = false
 
     init(_ link: LinkID, options: EnsembleOptions) {
@@ -84,10 +86,11 @@ struct LearnerStream: Sendable {
     var queuedPackets: Int { queue.count }
     /// Packets go out at once.
     var isOpen: Bool { if case .open = gate { true } else { false } }
-    /// False while a snapshot or the logs are going to contain what happens now.
+    /// Whether new proposals and commits must be passed to this stream. They need not while a snapshot or the logs will
+    /// contain them.
     var takesTraffic: Bool { if case .awaitingSnapshot = gate { false } else { !isOverrun && !isClosed } }
 
-    /// Sends, or queues behind what is still to come.
+    /// Sends a packet, or queues it behind the remaining catch-up data.
     mutating func send(_ bytes: [UInt8], into actions: inout [LeaderAction]) {
         guard !isClosed else { return }
         if isOpen {
@@ -95,7 +98,8 @@ struct LearnerStream: Sendable {
         } else if isPastHistory || !limits.allowsHistorySync || queuedBytes + bytes.count <= limits.queueBytes {
             enqueue(.packet(bytes), &actions)
         } else {
-            // All of it stands in the logs, too. Who takes long to catch up would otherwise never do so while others write.
+            // Discard the queue, whose transactions are also in the logs. Disconnecting instead would keep a slow
+            // learner from ever catching up under write load.
             (queue, queuedBytes, isOverrun) = (RingBuffer(), 0, true)
         }
     }
@@ -128,7 +132,7 @@ struct LearnerStream: Sendable {
         }
     }
 
-    /// What was sent has left; goes on with the next part. Returns whether the learner has got on.
+    /// Sends the next part after the connection has drained. Returns whether the learner has made progress.
     mutating func drained(_ source: Source, into actions: inout [LeaderAction]) -> Bool {
         switch gate {
         case .draining: release(source, &actions)
@@ -140,14 +144,15 @@ struct LearnerStream: Sendable {
         return true
     }
 
-    /// Returns whether the learner has got on.
+    /// Sends transactions that were read from the logs. Returns whether the learner has made progress.
     mutating func historyRead(_ proposals: [Proposal]?, _ source: Source, into actions: inout [LeaderAction]) -> Bool {
         guard case .awaitingHistory(var sync) = gate, !isClosed else { return false }
         guard let part = HistoryPart(proposals ?? [], sync) else {
             if sync.isFirst {
                 awaitSnapshot(&actions)
             } else if sync.through.counter == 0, proposals?.last?.zxid == sync.after {
-                // The begin of an epoch is no transaction: in front of it there is nothing more.
+                // The target zxid is the start of an epoch, which has no transaction, so the logs have been sent
+                // completely.
                 release(source, &actions)
             } else {
                 close(.historyLost("the logs after \(sync.after) cannot be read any more"), into: &actions)
@@ -168,7 +173,7 @@ struct LearnerStream: Sendable {
 
     mutating func snapshotReady(at zxid: Zxid, _ source: Source, into actions: inout [LeaderAction]) {
         guard case .awaitingSnapshot = gate, !isClosed else { return }
-        // The tree of a new leader may stand at the begin of an earlier epoch in which nothing was written.
+        // A new leader's tree may carry the start zxid of an earlier epoch in which nothing was written.
         let zxid = zxid.counter == 0 ? min(zxid, source.lastCommitted) : zxid
         guard zxid == source.lastCommitted || (zxid >= source.history.floor && zxid <= source.history.last) else {
             return close(.historyLost("no transactions are available after the snapshot at \(zxid)"), into: &actions)
@@ -195,20 +200,20 @@ struct LearnerStream: Sendable {
 
     private mutating func awaitSnapshot(_ actions: inout [LeaderAction]) {
         (queue, queuedBytes, isOverrun) = (RingBuffer(), 0, false)
-        // How long it takes until the snapshot is at hand is not the learner's fault.
+        // The learner has no deadline while the leader prepares the snapshot.
         (gate, isTakingSnapshot, deadline) = (.awaitingSnapshot, true, .distantFuture)
         actions.append(.needSnapshot(link))
     }
 
     // MARK: The queue
 
-    /// Sends what the learner misses from memory, as far as it may go at once.
+    /// Queues the missing transactions from memory, and sends the first burst.
     private mutating func fill(from offset: Int, _ source: Source, _ actions: inout [LeaderAction]) {
         enqueueMissing(from: offset, source, &actions)
         release(source, &actions)
     }
 
-    /// Queues transactions from memory, those under way, and NEWLEADER.
+    /// Queues the committed transactions from memory, the uncommitted proposals, and NEWLEADER.
     private mutating func enqueueMissing(from offset: Int, _ source: Source, _ actions: inout [LeaderAction]) {
         for index in offset..<source.history.count { enqueue(.committed(source.history[index]), &actions) }
         for proposal in source.outstanding {
@@ -223,7 +228,7 @@ struct LearnerStream: Sendable {
         if queuedBytes > limits.queueBytes { close(.queueLimit(limits.queueBytes), into: &actions) }
     }
 
-    /// Sends from the front of the queue, one burst; whatever is left waits until that has gone.
+    /// Sends one burst from the queue. The rest waits until the connection has drained.
     private mutating func release(_ source: Source, _ actions: inout [LeaderAction]) {
         guard !isClosed else { return }
         guard !isOverrun else { return resume(source, &actions) }
@@ -248,7 +253,7 @@ struct LearnerStream: Sendable {
         gate = queue.isEmpty ? .open : .draining
     }
 
-    /// Goes on with a learner whose queue was given up, from where it stands.
+    /// Resumes the catch-up after the last zxid sent, for a learner whose queue was discarded.
     private mutating func resume(_ source: Source, _ actions: inout [LeaderAction]) {
         isOverrun = false
         let history = source.history
@@ -264,15 +269,16 @@ struct LearnerStream: Sendable {
     }
 }
 
-/// A part of the logs, and how it opens if it is the first.
+/// A validated run of transactions from the logs. The first run also decides between DIFF and TRUNC.
 private struct HistoryPart {
-    /// What the learner does not have.
+    /// The transactions that the learner lacks.
     let proposals: ArraySlice<Proposal>
-    /// Where the learner must cut first.
+    /// The zxid to which the learner must truncate first, if any.
     var truncation: Zxid?
     let last: Zxid
 
-    /// `nil` unless the part begins at or before where the last one ended, goes on without a gap, and does not go too far.
+    /// Fails unless the transactions start at or before `sync.after`, have no gap, and end no later than
+    /// `sync.through`.
     init?(_ all: [Proposal], _ sync: LearnerStream.HistorySync) {
         guard let first = all.first, first.zxid <= sync.after, let last = all.last, last.zxid <= sync.through else {
             return nil
@@ -282,7 +288,7 @@ private struct HistoryPart {
         proposals = all[next...]
         self.last = last.zxid
         guard sync.isFirst else {
-            // The begin of an epoch is no transaction: the one in front of it stands for it.
+            // The run must contain the last zxid sent, unless that is the start of an epoch, which has no transaction.
             guard all[next - 1].zxid == sync.after || sync.after.counter == 0 else { return nil }
             return
         }

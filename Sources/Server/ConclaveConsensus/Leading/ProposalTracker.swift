@@ -3,17 +3,18 @@ import ConclaveWire
 
 /// A leader's outstanding proposals, and how far each voter has acknowledged them.
 struct ProposalTracker: Sendable {
-    /// The newest transaction proposed; the begin of the epoch before the first.
+    /// The newest proposed zxid, or the start of the epoch before the first proposal.
     private(set) var lastProposed: Zxid
-    /// The newest transaction that may be applied: before the activation the end of the history, then the begin of the epoch.
+    /// The newest zxid that may be applied. It begins as the end of the leader's log, and moves to the start of the
+    /// epoch at activation.
     private(set) var lastCommitted: Zxid
     private(set) var outstanding = RingBuffer<Proposal>()
-    /// A log is written in order, so one number for each voter says it all.
+    /// Each voter's highest acknowledged zxid. Logs are written in order, so it covers all earlier proposals.
     private var acknowledgements: [(server: ServerID, through: Zxid)] = []
 
     init(after zxid: Zxid) { (lastProposed, lastCommitted) = (zxid, zxid) }
 
-    /// Moves on without a vote: to the begin of the epoch, or to what another leader has committed.
+    /// Advances without acknowledgements, either to the start of the epoch or, in a relay, to the leader's last commit.
     mutating func skip(to zxid: Zxid) { (lastProposed, lastCommitted) = (zxid, zxid) }
 
     mutating func append(_ proposal: Proposal) {
@@ -34,7 +35,8 @@ struct ProposalTracker: Sendable {
 
     func acknowledged(by server: ServerID) -> Zxid? { acknowledgements.first { $0.server == server }?.through }
 
-    /// How far proposals may be committed. A change, and all that follows it, needs a quorum of both configurations.
+    /// Returns the highest zxid that may be committed. A reconfiguration and all later proposals need quorums of both
+    /// configurations.
     func commitPoint(under quorum: JointQuorum) -> Zxid {
         let point = commitPoint(in: quorum.configuration)
         guard let pending = quorum.pending else { return point }

@@ -1,13 +1,14 @@
 import ConclaveCore
 
-/// What a committed change of the configuration means for those who live through it.
+/// Determines the roles and the leader after a committed reconfiguration.
 ///
 /// Source: QuorumProtocol.md, section 11; Leader.getDesignatedLeader, QuorumPeer.processReconfig.
 extension EnsembleConfiguration {
-    /// What a server is in this ensemble: one that is not listed goes on as a participant without a vote.
+    /// Returns a server's role. An unlisted server continues as a non-voting participant.
     package func role(of id: ServerID) -> EnsembleMember.Role { member(id)?.role ?? .participant }
 
-    /// Whether a leader may stay after a change: it votes in both, and other servers still reach it where they did.
+    /// Whether the leader can stay after a reconfiguration, because it is a voter with the same quorum addresses in
+    /// both configurations.
     package func keepsLeader(_ leader: ServerID, after old: EnsembleConfiguration) -> Bool {
         guard isVoter(leader), old.isVoter(leader), let now = member(leader), let before = old.member(leader) else {
             return false
@@ -15,13 +16,13 @@ extension EnsembleConfiguration {
         return now.hasSameQuorumAddresses(as: before)
     }
 
-    /// Who leads after a change.
+    /// Chooses the server that leads after a reconfiguration.
     ///
     /// - Parameters:
-    ///   - leader: who leads now, and stays if it can.
-    ///   - acknowledged: who has acknowledged the change itself, then each later proposal in order. The more of these a
-    ///     new leader has, the fewer of them are lost.
-    /// - Returns: the present leader when nobody else could be chosen.
+    ///   - leader: the current leader, which stays if it can.
+    ///   - acknowledged: the servers that acknowledged the reconfiguration, then those for each later proposal in
+    ///     order. The more proposals the new leader has, the fewer are lost.
+    /// - Returns: the current leader if no other server qualifies.
     package func designatedLeader(
         after old: EnsembleConfiguration, leader: ServerID, acknowledged: [[ServerID]]
     ) -> ServerID {
@@ -32,13 +33,13 @@ extension EnsembleConfiguration {
             if rest.isEmpty { break }
             candidates = rest
         }
-        // Sorted, so that every run chooses the same one.
+        // The candidates are sorted, so the choice is deterministic.
         return acknowledged.first.flatMap { first in candidates.first(where: first.contains) } ?? leader
     }
 }
 
 extension EnsembleMember {
-    /// Whether leaders of both are reached by their learners in the same places.
+    /// Whether both members have the same hosts and quorum ports.
     fileprivate func hasSameQuorumAddresses(as other: EnsembleMember) -> Bool {
         addresses.map(\.host) == other.addresses.map(\.host)
             && addresses.map(\.quorumPort) == other.addresses.map(\.quorumPort)

@@ -11,7 +11,7 @@ import ConclaveCore
 /// version=100000000
 /// ```
 extension EnsembleConfiguration {
-    /// The longest text that is read, in UTF-8 bytes; what a vote may carry.
+    /// The limit on a configuration's text in UTF-8 bytes, which is the most that a vote can carry.
     package static let maximumTextBytes = 524_288
 
     /// Reads a text; lines may stand in any order, empty lines and those that begin with `#` or `!` are skipped.
@@ -35,10 +35,10 @@ extension EnsembleConfiguration {
             members: parser.members, groups: parser.groups, weights: parser.weights, version: parser.version ?? 0)
     }
 
-    /// The text as the reference prints it, lines in the order of the ids, without a newline behind the version.
+    /// The text as Apache ZooKeeper prints it, sorted by id and without a newline after the version.
     package var text: String { textWithoutVersion + "version=" + String(UInt64(bitPattern: version), radix: 16) }
 
-    /// The lines before the version, each with its newline: what dynamic configuration files hold.
+    /// The text without its version line, as dynamic configuration files store it. Every line ends with a newline.
     package var textWithoutVersion: String {
         var text = ""
         for member in members { text += "server.\(member.id)=\(member.specification)\n" }

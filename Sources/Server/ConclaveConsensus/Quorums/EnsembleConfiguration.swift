@@ -1,15 +1,14 @@
 import ConclaveCore
 
-/// Who belongs to an ensemble, and which sets of its voters are a quorum.
+/// The members of an ensemble, and the rule for which sets of voters form a quorum.
 ///
-/// Majority: more than half of the voters. Hierarchical, as soon as there are groups: groups of total weight 0 do not
-/// count, a group is won with more than half of its weight (integer division), and more than half of the groups are
-/// needed.
+/// Without groups, a quorum is more than half of the voters. With groups, a quorum needs more than half of the weight
+/// (by integer division) in more than half of the groups. Groups of total weight 0 are ignored.
 package struct EnsembleConfiguration: Equatable, Sendable {
-    /// `group.ID=…`: servers that are counted together.
+    /// A `group.ID=…` line, which names servers that are counted together in a hierarchical quorum.
     package struct Group: Equatable, Sendable {
         package var id: Int64
-        /// Sorted.
+        /// The ids of the group's servers, sorted.
         package var members: [ServerID]
 
         package init(id: Int64, members: [ServerID]) {
@@ -18,7 +17,7 @@ package struct EnsembleConfiguration: Equatable, Sendable {
         }
     }
 
-    /// `weight.SERVER=…`.
+    /// A `weight.SERVER=…` line, which gives a server's voting weight within its group.
     package struct Weight: Equatable, Sendable {
         package var server: ServerID
         package var weight: Int64
@@ -39,16 +38,16 @@ package struct EnsembleConfiguration: Equatable, Sendable {
     /// Sorted by server, one for every participant and every other server that was given one; empty with majority
     /// quorums.
     package let weights: [Weight]
-    /// The zxid of the change that made it; 0 for a configuration that was never changed.
+    /// The zxid of the reconfiguration that created this configuration; 0 if it was never changed.
     package var version: Int64
     /// Servers that vote, sorted.
     package let voters: [ServerID]
-    /// Servers that only learn, sorted.
+    /// The ids of the observers, sorted.
     package let observers: [ServerID]
     /// Total weight of each of ``groups``, in their order.
     private let groupWeights: [Int64]
 
-    /// Checks and sorts.
+    /// Validates and sorts the members, groups and weights.
     ///
     /// With groups or weights every participant must be in exactly one group; a participant without a weight gets 1.
     package init(
@@ -71,7 +70,7 @@ package struct EnsembleConfiguration: Equatable, Sendable {
         (self.groups, self.weights, groupWeights) = try Self.hierarchy(groups, weights, voters)
     }
 
-    /// Of a standalone server: there is nobody to find, and nobody to ask.
+    /// The empty configuration of a standalone server.
     package static let alone = EnsembleConfiguration()
 
     private init() {
@@ -99,7 +98,8 @@ package struct EnsembleConfiguration: Equatable, Sendable {
 
     package func isVoter(_ id: ServerID) -> Bool { voters.contains(id) }
 
-    /// 1 with majority quorums; 0 for a server that no group names.
+    /// Returns a server's weight. It is always 1 with majority quorums, and 0 for a server without a weight in a
+    /// hierarchy.
     package func weight(of id: ServerID) -> Int64 {
         isHierarchical ? weights.first { $0.server == id }?.weight ?? 0 : 1
     }
@@ -107,7 +107,7 @@ package struct EnsembleConfiguration: Equatable, Sendable {
     /// Whether groups decide instead of the majority.
     package var isHierarchical: Bool { !groups.isEmpty }
 
-    /// Whether the voters for which `has` says yes are a quorum; asks for every voter.
+    /// Whether the voters for which `has` returns `true` form a quorum.
     package func isQuorum(_ has: (ServerID) -> Bool) -> Bool {
         guard isHierarchical else {
             var count = 0
@@ -119,7 +119,7 @@ package struct EnsembleConfiguration: Equatable, Sendable {
         for (group, total) in zip(groups, groupWeights) where total > 0 {
             counted += 1
             var weight: Int64 = 0
-            // Cannot overflow: a part of a sum that did not.
+            // This cannot overflow, because the initialiser has checked the group's total weight.
             for server in group.members where isVoter(server) && has(server) { weight += self.weight(of: server) }
             if weight > total / 2 { won += 1 }
         }

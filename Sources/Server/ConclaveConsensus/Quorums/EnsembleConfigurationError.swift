@@ -1,8 +1,8 @@
-/// Why a text is no configuration of an ensemble.
+/// The reason why a text is not a valid ensemble configuration.
 package struct EnsembleConfigurationError: Error, Equatable, Sendable {
-    /// Counted from 1; 0 when no single line is at fault.
+    /// The number of the faulty line, counted from 1; 0 if no single line is at fault.
     package var line: Int
-    /// A sentence for people.
+    /// A human-readable description of the error.
     package var message: String
 
     package init(line: Int = 0, message: String) {

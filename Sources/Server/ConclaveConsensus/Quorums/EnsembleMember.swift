@@ -28,10 +28,10 @@ package struct EnsembleMember: Hashable, Sendable {
     }
 
     package var id: ServerID
-    /// At least one; sorted by host, as the reference prints them.
+    /// One or more addresses, sorted by host as Apache ZooKeeper prints them.
     package var addresses: [Address]
     package var role: Role
-    /// Where clients connect; `nil` together with ``clientPort``, `0.0.0.0` where only the port was given.
+    /// The host for clients. It is `nil` if there is no ``clientPort``, and `0.0.0.0` if only the port was given.
     package var clientHost: String?
     package var clientPort: Int?
 
@@ -39,7 +39,7 @@ package struct EnsembleMember: Hashable, Sendable {
         id: ServerID, addresses: [Address], role: Role = .participant, clientHost: String? = nil, clientPort: Int? = nil
     ) {
         self.id = id
-        // Stable, so that two addresses of one host keep their order.
+        // The sort is stable, so two addresses of one host keep their order.
         self.addresses = addresses.sorted { $0.host < $1.host }
         self.role = role
         self.clientHost = clientPort == nil ? nil : clientHost ?? "0.0.0.0"
@@ -48,7 +48,7 @@ package struct EnsembleMember: Hashable, Sendable {
 }
 
 extension EnsembleMember {
-    /// The part behind `server.N=`, exactly as the reference prints it.
+    /// The text after `server.N=`, exactly as Apache ZooKeeper prints it.
     package var specification: String {
         var text = addresses.map { "\(Self.bracketed($0.host)):\($0.quorumPort):\($0.electionPort)" }
             .joined(separator: "|")
@@ -62,12 +62,12 @@ extension EnsembleMember {
     /// How many addresses one server may have.
     package static let maximumAddresses = 16
 
-    /// Reads what stands behind `server.N=`.
+    /// Parses the text after `server.N=`.
     ///
-    /// Throws with line 0; whoever knows the line puts it in.
+    /// Errors have line number 0, which the caller replaces if it knows the line.
     package init(id: ServerID, specification: some StringProtocol) throws(EnsembleConfigurationError) {
         let halves = specification.split(separator: ";", maxSplits: 1, omittingEmptySubsequences: false)
-        // Splitting without omitting leaves at least one part.
+        // A split that keeps empty parts always returns at least one part, so index 0 exists.
         let parts = halves[0].split(separator: "|", omittingEmptySubsequences: false)
         guard parts.count <= Self.maximumAddresses else {
             throw .malformed("a server has at most \(Self.maximumAddresses) addresses")
@@ -114,7 +114,7 @@ extension EnsembleMember {
         return (Address(host: fields[0], quorumPort: quorum, electionPort: election), role)
     }
 
-    /// Splits at colons, save those between brackets; the brackets go.
+    /// Splits at the colons outside an IPv6 address's brackets, and removes the brackets.
     private static func fields(of text: String) throws(EnsembleConfigurationError) -> [String] {
         guard text.first == "[" else {
             return text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)

@@ -3,11 +3,11 @@ import ConclaveCore
 /// A configuration that is proposed and not in force yet.
 package struct PendingConfiguration: Equatable, Sendable {
     package let configuration: EnsembleConfiguration
-    /// The transaction that proposes it, and from which on both configurations have a say.
+    /// The zxid of the reconfig transaction. From this zxid on, commits need quorums of both configurations.
     package let zxid: Zxid
 }
 
-/// Whose word counts for a leader: the configuration in force and, while a change is under way, the coming one too.
+/// A leader's quorum rule. It uses the configuration in force and, during a reconfiguration, also the pending one.
 struct JointQuorum: Sendable {
     private let leader: ServerID
     private(set) var configuration: EnsembleConfiguration
@@ -23,7 +23,8 @@ struct JointQuorum: Sendable {
 
     mutating func install(_ coming: EnsembleConfiguration) { (configuration, pending) = (coming, nil) }
 
-    /// Whether the servers for which `has` says yes decide, under every configuration that has a say.
+    /// Whether the servers for which `has` returns `true` form a quorum of the current and of any pending
+    /// configuration.
     func decides(_ has: (ServerID) -> Bool) -> Bool {
         configuration.isQuorum(has) && (pending?.configuration.isQuorum(has) ?? true)
     }
@@ -38,8 +39,8 @@ struct JointQuorum: Sendable {
         configuration.member(server) != nil || pending?.configuration.member(server) != nil
     }
 
-    /// Who leads under the coming configuration: this leader, if it stays a voter under the same address; else the voter that
-    /// has logged the most, so that the fewest proposals are lost.
+    /// Chooses the leader for the pending configuration. This leader stays if it remains a voter at the same address.
+    /// Otherwise the voter with the longest log leads, so that the fewest proposals are lost.
     func designatedLeader(among servers: [ServerID], logged: (ServerID) -> Zxid) -> ServerID {
         guard let coming = pending?.configuration else { return leader }
         if coming.isVoter(leader), addresses(in: coming) == addresses(in: configuration) { return leader }

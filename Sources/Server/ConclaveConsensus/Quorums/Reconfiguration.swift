@@ -1,15 +1,15 @@
 import ConclaveCore
 
-/// A wish to change who belongs to an ensemble, as a client sends it, and what becomes of it.
+/// A client's request to change the members of an ensemble.
 ///
-/// Either ``newMembers`` replaces everything: the lines of a configuration, separated by commas or newlines. Or, with
-/// majority quorums only, ``leaving`` servers go and ``joining`` ones come or change, in this order: `3,4` and
-/// `server.5=host:2888:3888;2181,…`.
+/// Either ``newMembers`` replaces the whole configuration, with lines separated by commas or newlines. Or, with
+/// majority quorums only, the ``leaving`` servers (`3,4`) are removed, and then the ``joining`` servers
+/// (`server.5=host:2888:3888;2181,…`) are added or updated.
 package struct Reconfiguration: Equatable, Sendable {
     package var joining: String?
     package var leaving: String?
     package var newMembers: String?
-    /// The version that the change is meant for; -1 for any.
+    /// The version that the current configuration must have; -1 for any.
     package var expectedVersion: Int64
 
     package init(
@@ -21,22 +21,23 @@ package struct Reconfiguration: Equatable, Sendable {
         self.expectedVersion = expectedVersion
     }
 
-    /// Why a change is not made.
+    /// The reason why a reconfiguration is rejected.
     package struct Refusal: Error, Equatable, Sendable {
         package let code: ZooKeeperError.Code
-        /// A sentence for people.
+        /// A human-readable description of the reason.
         package let message: String
     }
 
-    /// What the ensemble becomes.
+    /// Validates the request and returns the resulting configuration.
     ///
     /// - Parameters:
     ///   - committed: the configuration in force.
-    ///   - lastSeen: the newest one known, which is another while a change is under way.
-    ///   - zxid: of the transaction that makes the change; its version.
-    ///   - standaloneEnabled: whether a server may run standalone, which an ensemble must then not shrink to.
-    ///   - needsClientPorts: whether a server that joins names one. That is a plain port, which an ensemble with TLS does without.
-    /// - Throws: `.reconfigurationInProgress`, `.badVersion`, `.badArguments`, looked for in this order.
+    ///   - lastSeen: the newest known configuration, which differs from `committed` during a reconfiguration.
+    ///   - zxid: the zxid of the reconfig transaction, which becomes the new version.
+    ///   - standaloneEnabled: whether a single voter would run standalone. At least two voters must then remain.
+    ///   - needsClientPorts: whether a joining server must name a plaintext client port. An ensemble with TLS needs
+    ///     none.
+    /// - Throws: `.reconfigurationInProgress`, `.badVersion` or `.badArguments`, checked in this order.
     /// - Source: QuorumProtocol.md, section 11; PrepRequestProcessor.
     package func applied(
         to committed: EnsembleConfiguration, lastSeen: EnsembleConfiguration, at zxid: Zxid, standaloneEnabled: Bool,
@@ -57,7 +58,8 @@ package struct Reconfiguration: Equatable, Sendable {
             } else {
                 changed = try incremental(lastSeen, needsClientPorts: needsClientPorts)
             }
-            // A later release of Apache's has a secure port there. No server of the present ones could start with that.
+            // Later Apache releases put a secure port after a second semicolon. The current servers could not start
+            // with such a line.
             if let odd = changed.members.first(where: {
                 $0.clientHost?.contains(";") == true && lastSeen.member($0.id) != $0
             }) {
@@ -71,7 +73,7 @@ package struct Reconfiguration: Equatable, Sendable {
             let text = "\(changed.voters.count) voters are left, at least \(needed) are needed"
             throw Refusal(code: .badArguments, message: text)
         }
-        // Only groups that nobody votes in, or no weight at all, make this impossible.
+        // This fails only if groups have no voters or no weight.
         guard changed.isQuorum({ _ in true }) else {
             throw Refusal(code: .badArguments, message: "not even all voters together are a quorum")
         }
@@ -80,7 +82,8 @@ package struct Reconfiguration: Equatable, Sendable {
 
     /// Makes sure that the changed ensemble can go on: that a quorum of it is connected and has caught up.
     ///
-    /// - Parameter isSynced: asked for every voter; servers that only observe so far are none.
+    /// - Parameter isSynced: whether a voter of the new configuration is an up-to-date follower. Current observers do
+    ///   not count.
     /// - Throws: `.newConfigurationNoQuorum`.
     package static func requireQuorum(
         of changed: EnsembleConfiguration, _ isSynced: (ServerID) -> Bool
@@ -93,7 +96,7 @@ package struct Reconfiguration: Equatable, Sendable {
     }
 }
 
-// MARK: Everything at once
+// MARK: Replacing all members
 
 extension Reconfiguration {
     private static func replacing(_ lines: String) throws(EnsembleConfigurationError) -> EnsembleConfiguration {
@@ -108,7 +111,7 @@ extension Reconfiguration {
     }
 }
 
-// MARK: One server after the other
+// MARK: Incremental changes
 
 extension Reconfiguration {
     private func incremental(
@@ -143,7 +146,7 @@ extension Reconfiguration {
         return try EnsembleConfiguration(members: members)
     }
 
-    /// The parts between commas, blanks around them gone; empty ones do not count.
+    /// Splits the text at commas, trims whitespace, and drops empty parts.
     private static func list(_ text: String?) throws(EnsembleConfigurationError) -> [Substring] {
         guard let text else { return [] }
         guard text.utf8.count <= EnsembleConfiguration.maximumTextBytes else { throw tooLong }
@@ -154,7 +157,7 @@ extension Reconfiguration {
         return parts
     }
 
-    /// `server.N=host:2888:3888[:role][;[host:]2181]`; what stands before the last dot of the key does not matter.
+    /// Parses `server.N=host:2888:3888[:role][;[host:]2181]`. The part of the key before its last dot is ignored.
     private static func joiner(_ text: Substring) throws(EnsembleConfigurationError) -> EnsembleMember {
         let parts = text.split(separator: "=").map(trimmed).filter { !$0.isEmpty }
         guard parts.count == 2 else {
@@ -173,8 +176,8 @@ extension Reconfiguration {
 }
 
 extension EnsembleConfiguration {
-    /// Makes sure that everybody in a group has a weight, as voters always do: the reference stops at a list in which
-    /// somebody has none, so that neither files nor changes may bring one into an ensemble.
+    /// Checks that every member of a group has a weight, as voters always do. Apache ZooKeeper fails on a configuration
+    /// that violates this, so neither files nor reconfigurations may introduce one.
     package func requireWeights() throws(EnsembleConfigurationError) {
         for group in groups {
             for member in group.members where !weights.contains(where: { $0.server == member }) {
@@ -185,10 +188,9 @@ extension EnsembleConfiguration {
 }
 
 extension EnsembleMember {
-    /// A host and port that two servers would both listen on.
+    /// Returns a host and port on which both servers would listen, if there is one.
     ///
-    /// Compared as they are written. Addresses that mean another machine on each machine do not count: all of its
-    /// addresses, and loopback.
+    /// Hosts are compared as text. Wildcard and loopback addresses are ignored, because they differ on each machine.
     fileprivate func sharedAddress(with other: EnsembleMember) -> String? {
         let taken = other.places
         return places.first { taken.contains($0) }.map { "\($0.host):\($0.port)" }

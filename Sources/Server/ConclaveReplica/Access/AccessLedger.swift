@@ -1,21 +1,21 @@
 import ConclaveCore
 import ConclaveTree
 
-/// The ports at which somebody proves who it is.
+/// The ports on which clients, operators and other servers authenticate.
 package enum AccessPort: String, CaseIterable, Sendable { case client, admin, election, quorum, observers }
 
-/// Somebody has been turned away.
+/// A refused connection or login.
 package struct AccessRefusal: Sendable {
     package let port: AccessPort
-    /// As the scheme `ip` writes it.
+    /// The peer's address in the format of the `ip` ACL scheme.
     package let address: String
-    /// The same as the log tells it, with the port if that is known.
+    /// The peer's address for the log, with its port if that is known.
     package let peer: String
-    /// Says who it has claimed to be.
+    /// The reason for the refusal, including the identity that the peer claimed.
     package let reason: String
-    /// Whether TLS has failed, and not a login or a rule behind it.
+    /// Whether the TLS handshake failed, as opposed to a login or an access rule after it.
     package var isOfHandshake = false
-    /// Whether it is only counted: a server that is refused dials again and again.
+    /// Whether the refusal repeats an earlier one, and so is counted but not logged. A refused server keeps redialling.
     package var isRepetition = false
 
     package init(at port: AccessPort, address: String, peer: String? = nil, _ reason: String) {
@@ -26,7 +26,8 @@ package struct AccessRefusal: Sendable {
     }
 }
 
-/// Decides which refusals are written down. Strangers can cause any number, and must not push the rest out of a log.
+/// Rate-limits the logging of refusals for each port. Unauthenticated peers can cause any number, and must not flood
+/// the log.
 struct AccessLedger: Sendable {
     private struct Budget: Sendable {
         var second = LogRateLimiter()
@@ -36,7 +37,7 @@ struct AccessLedger: Sendable {
 
     private var budgets: [AccessPort: Budget] = [:]
 
-    /// - Returns: the reason as it is to be written; `nil` if it is left out.
+    /// Returns the text to log for a refusal; `nil` if the refusal is suppressed.
     mutating func reason(for refusal: AccessRefusal, now: Instant) -> String? {
         guard !refusal.isRepetition else { return nil }
         var budget = budgets[refusal.port, default: Budget()]

@@ -2,41 +2,41 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveTree
 
-/// How clients prove who they are, and what a server demands and records.
+/// A server's settings for authenticating clients and for auditing.
 package struct AccessOptions: Sendable {
-    /// What becomes of a list that gives everybody more than reading.
+    /// The policy for ACLs that grant everyone more than read permission.
     package enum OpenNodes: String, Sendable { case allow, warn, refuse }
 
-    /// Schemes that may stand in lists besides the standard ones.
+    /// The schemes that ACLs may use in addition to the standard ones.
     package var schemes: [Scheme] = []
-    /// A connection needs an identity of one of these; empty for no such rule.
+    /// A connection must authenticate with one of these schemes. If the list is empty, no authentication is required.
     package var requiredSchemes: [Scheme] = []
-    /// The id of the certificate that may do everything.
+    /// The certificate subject of the super user.
     package var superSubject: String?
     /// Whether clients have a port that speaks only TLS.
     package var hasSecurePort = false
-    /// Who gets in by DIGEST-MD5.
+    /// The users and passwords that DIGEST-MD5 accepts.
     package var logins: [Login] = []
-    /// Whether somebody performs ``ServerAction/judgeKerberos(_:_:)``.
+    /// Whether the driver can verify Kerberos tokens through ``ServerAction/judgeKerberos(_:_:)``.
     package var acceptsKerberos = false
-    /// Users of SASL who may do everything.
+    /// The SASL users that are super users.
     package var superUsers: [String] = []
     /// Whether a client whose login fails goes on without an identity.
     package var keepsFailedClients = false
-    /// Random bytes of which the challenges are made.
+    /// Random bytes from which SASL challenges are derived.
     package var secret: [UInt8] = []
     package var openNodes = OpenNodes.allow
-    /// Whether somebody writes ``ReplicaOutput/audit``.
+    /// Whether the machine produces entries for the audit log in ``ReplicaOutput/audit``.
     package var audits = false
 
     package init() {}
 
-    /// Whether one of them is an identity that the server demands, or it demands none.
+    /// Whether the identities satisfy ``requiredSchemes``.
     func admits(_ identities: [Identity]) -> Bool {
         requiredSchemes.isEmpty || identities.contains { requiredSchemes.contains(Scheme(rawValue: $0.scheme)) }
     }
 
-    /// What a proven id makes of somebody, at any port.
+    /// Returns the identities that an authenticated id grants on any port, including the super user's if it applies.
     func identities(_ scheme: Scheme, _ id: String) -> [Identity] {
         let supers = scheme == .x509 ? superSubject.map { [$0] } ?? [] : superUsers
         let own = Identity(scheme: scheme.rawValue, id: id)

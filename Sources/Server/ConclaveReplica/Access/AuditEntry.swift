@@ -1,16 +1,16 @@
 import ConclaveCore
 import ConclaveTree
 
-/// One line of the audit log, with the fields of Apache's in their order.
+/// One line of the audit log, with the same fields in the same order as Apache ZooKeeper's.
 package struct AuditEntry: Sendable {
     package enum Outcome: String, Sendable {
         case success, failure
-        /// It was begun, and the server does not know how it has ended.
+        /// The operation was started, and the server does not know its outcome.
         case invoked
     }
 
     var session: SessionID?
-    /// `nil` for the server itself.
+    /// The caller's identities; `nil` if the server itself acted.
     var identities: [Identity]?
     let operation: String
     var path: NodePath?
@@ -18,7 +18,8 @@ package struct AuditEntry: Sendable {
     var flags: Int32?
     var acl: [ACL]?
     var outcome: Outcome
-    /// Of a login. Apache's log has none, so these stand last.
+    /// The port of a login and the reason for its refusal. Apache's audit log lacks these fields, so they are printed
+    /// last.
     private var port: AccessPort?
     private var reason: String?
 
@@ -37,7 +38,8 @@ package struct AuditEntry: Sendable {
         "persistent_sequential_with_ttl",
     ]
 
-    /// `key=value` with tabs between. It has no hash, and no character by which a client could begin a field or a line.
+    /// Formats the entry as tab-separated `key=value` pairs. Password hashes are masked, and control characters are
+    /// escaped so that a client cannot forge a field or a line.
     package func line(serverUser: String) -> String {
         let address = identities?.first { $0.scheme == Scheme.ip.rawValue }?.id
         let kind = flags.flatMap { Self.kinds.indices.contains(Int($0)) ? Self.kinds[Int($0)] : nil }
@@ -51,7 +53,7 @@ package struct AuditEntry: Sendable {
     }
 
     private static func names(_ identities: [Identity]) -> String {
-        // The address is the first identity of a connection, and the last name here.
+        // A connection's first identity is its IP address, which the audit log prints last.
         (identities.dropFirst() + identities.prefix(1)).filter { $0.scheme != Scheme.superUser.rawValue }
             .map(AccessControl.publicName).joined(separator: ",")
     }

@@ -6,11 +6,12 @@ struct AuditTrail: Sendable {
     private struct Asked: Sendable {
         let session: SessionID
         let identities: [Identity]
-        /// `nil` for one that has no line.
+        /// The decoded write; `nil` if it gets no audit line.
         let request: ClientRequest?
     }
 
-    /// Every write in flight, in the order of each connection. Clients choose their numbers, so those tell nothing.
+    /// The writes in flight, in order for each connection. They are matched by position, because clients choose their
+    /// own xids.
     private var asked: [ConnectionID: RingBuffer<Asked>] = [:]
     private var entries: [AuditEntry] = []
 
@@ -24,7 +25,7 @@ struct AuditTrail: Sendable {
         asked[connection.id, default: RingBuffer()].append(write)
     }
 
-    /// The oldest write of a connection has been applied.
+    /// Records the outcome of a connection's oldest write, which has just been applied.
     mutating func ended(on id: ConnectionID, with change: Change) {
         guard let write = asked[id]?.popFirst() else { return }
         if asked[id]?.isEmpty == true { asked[id] = nil }
@@ -42,7 +43,8 @@ struct AuditTrail: Sendable {
         add(request, of: write, nil, .failure)
     }
 
-    /// The server has lost its leader: the next one may commit what was in flight, or not.
+    /// Records all writes in flight with an unknown outcome. The leader is lost, and the next one may or may not commit
+    /// them.
     mutating func abandon() {
         for (_, writes) in asked.sorted(by: { $0.key < $1.key }) {
             for write in writes {

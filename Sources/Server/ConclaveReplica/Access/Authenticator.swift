@@ -3,20 +3,20 @@ import ConclaveIdentity
 import ConclaveTree
 import ConclaveWire
 
-/// Who the client of a connection has proven to be. Only the ``Authenticator`` changes it.
+/// The identities that a connection's client has proven. Only the ``Authenticator`` changes them.
 struct Credentials: Sendable {
-    /// How far SASL has come.
+    /// The progress of the SASL exchange.
     fileprivate enum Login: Sendable {
         case none, challenged
-        /// Kerberos: the driver has a token, or the client is to send the next one.
+        /// The driver is verifying a Kerberos token. In the state `kerberos`, the client must send the next token.
         case judging(xid: Int32)
         case kerberos
         case over
     }
 
-    /// Its address first.
+    /// The client's identities, of which the first is its IP address.
     fileprivate(set) var identities: [Identity]
-    /// Whether it has an identity that the server demands, or needs none.
+    /// Whether the client has authenticated with a required scheme, or no scheme is required.
     fileprivate(set) var isAdmitted: Bool
     fileprivate(set) var isEncrypted = false
     fileprivate var login = Login.none
@@ -25,18 +25,18 @@ struct Credentials: Sendable {
         self.init([Identity(scheme: Scheme.ip.rawValue, id: address)], options)
     }
 
-    /// For identities that are proven already.
+    /// Creates credentials from identities that have been verified already.
     fileprivate init(_ identities: [Identity], _ options: AccessOptions) {
         self.identities = identities
         isAdmitted = options.admits(identities)
     }
 }
 
-/// How a connection comes by its identities: a certificate, an auth packet, or SASL. Every port reports its logins and refusals here.
+/// Authenticates connections by certificate, auth packet or SASL. All ports report their logins and refusals here.
 ///
 /// Source: ClientProtocol.md, section 10.
 struct Authenticator: Sendable {
-    /// With the users of the moment.
+    /// The server's options, including the current users, which can be reloaded at run time.
     private(set) var options: ServerOptions
     var audit = AuditTrail()
     private var ledger = AccessLedger()
@@ -56,13 +56,13 @@ struct Authenticator: Sendable {
         }
     }
 
-    /// A connection that has just been opened is of somebody who has proven these identities at another port.
+    /// Gives a new connection the identities that its caller has proven on another port.
     func adopt(_ identities: [Identity], _ slot: Int, _ connections: inout ConnectionTable) {
         guard fit(identities) else { return connections.close(slot, .authenticationFailed) }
         connections[credentials: slot] = Credentials(identities, options.access)
     }
 
-    /// Takes other users and passwords, and ends the connections of users who are gone.
+    /// Replaces the users and passwords, and closes the connections of removed users.
     mutating func replace(_ logins: [Login], _ connections: inout ConnectionTable) {
         let gone = Set(options.access.logins.map(\.user)).subtracting(logins.map(\.user))
         options.access.logins = logins
@@ -74,7 +74,7 @@ struct Authenticator: Sendable {
         }
     }
 
-    /// Ends a connection. Its session stays until it expires.
+    /// Records a refusal and closes the connection. Its session lives on until it expires.
     mutating func turnAway(_ slot: Int, _ reason: String, _ connections: inout ConnectionTable) {
         guard !connections[slot].isClosing else { return }
         refused(slot, reason, &connections)
@@ -88,7 +88,8 @@ struct Authenticator: Sendable {
         turnAway(request.slot, "it has no identity of the scheme \(schemes)", &connections)
     }
 
-    /// A certificate cannot come later, so a connection that lacks one must not drive a session's owner away.
+    /// Whether a connection may take over an existing session. A required certificate cannot be supplied later, so a
+    /// connection without one must not displace the session's owner.
     mutating func allowsReattaching(_ slot: Int, _ connections: inout ConnectionTable) -> Bool {
         if connections[slot].credentials.isAdmitted || options.access.requiredSchemes != [.x509] { return true }
         turnAway(slot, "it has no identity of the scheme x509", &connections)
@@ -117,7 +118,7 @@ struct Authenticator: Sendable {
     }
 
     private func proven(by scheme: String, _ credential: [UInt8], on connection: ClientConnection) -> [Identity]? {
-        // The handshake has proven it, or nothing does.
+        // Only the TLS handshake can prove an x509 identity, so the auth packet adds nothing.
         if scheme == Scheme.x509.rawValue {
             return connection.credentials.identities.contains { $0.scheme == scheme } ? [] : nil
         }
@@ -139,7 +140,7 @@ struct Authenticator: Sendable {
     // MARK: SASL
 
     mutating func answerSASL(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) {
-        // As a reference server without a mechanism: a null token, no error.
+        // Without a SASL mechanism, reply as Apache ZooKeeper does: with a null token and no error.
         guard !options.access.logins.isEmpty || options.access.acceptsKerberos else {
             return reply(to: request, nil, &connections)
         }
@@ -148,7 +149,7 @@ struct Authenticator: Sendable {
         }
         let conversation = DigestMD5(.clients, secret: options.access.secret, serial: request.connection.rawValue)
         switch connections[request.slot].credentials.login {
-        // DIGEST-MD5 begins with an empty token.
+        // DIGEST-MD5 begins with an empty token, so any other first token means Kerberos.
         case .none where !token.isEmpty && options.access.acceptsKerberos, .kerberos:
             guard token.count <= LoginPacket.maximumTokenBytes else {
                 return failLogin(request, "the token is too long", &connections)
@@ -182,7 +183,7 @@ struct Authenticator: Sendable {
             reply(to: request, token, &connections)
         case .accepted(let user): logIn(request, as: user, nil, &connections)
         case .failed(let reason), .outage(let reason): failLogin(request, reason, &connections)
-        // Without a refusal, which would end the client's session: it connects again.
+        // Close without an authentication error, which would end the client's session. The client then reconnects.
         case .busy: connections.close(slot, .badRequest("too many pending logins"))
         }
     }
@@ -214,9 +215,9 @@ struct Authenticator: Sendable {
 
     // MARK: Logins and refusals
 
-    /// Somebody has proven an identity.
+    /// Writes a successful login to the audit log.
     ///
-    /// - Parameter identities: its address first.
+    /// - Parameter identities: the caller's identities, starting with its IP address.
     mutating func admitted(_ identities: [Identity], at port: AccessPort, session: SessionID? = nil) {
         guard options.access.audits else { return }
         audit.append(AuditEntry(loginOf: identities, at: port, session: session, refusedFor: nil))
@@ -249,7 +250,7 @@ struct Authenticator: Sendable {
             &connections)
     }
 
-    /// Whether they fit into a packet to the leader, where each takes two texts with their lengths.
+    /// Whether the identities fit into a packet to the leader, where each takes two length-prefixed strings.
     private func fit(_ identities: [Identity]) -> Bool {
         identities.reduce(0) { $0 + 8 + $1.scheme.utf8.count + $1.id.utf8.count } <= options.sizes.identityBytes
     }
@@ -258,14 +259,15 @@ struct Authenticator: Sendable {
         "it proves identities of more than \(options.sizes.identityBytes) bytes together"
     }
 
-    /// - Returns: false if they are too many.
+    /// Adds identities to a connection. Returns `false` if they would exceed the size limit.
     private mutating func grant(_ identities: [Identity], _ slot: Int, _ connections: inout ConnectionTable) -> Bool {
         let old = connections[slot].credentials.identities
         let new = identities.filter { !old.contains($0) }
         guard fit(old + new) else { return false }
         connections[credentials: slot].identities = old + new
         connections[credentials: slot].isAdmitted = options.access.admits(old + new)
-        // Anybody can make up identities of the scheme digest, so only the super user's is a login.
+        // Any password yields some digest identity, so digest authentication is audited as a login only for the super
+        // user.
         if new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {
             admitted(old.prefix(1) + new, at: .client, session: connections[slot].session)
         }
@@ -274,13 +276,13 @@ struct Authenticator: Sendable {
 
     // MARK: Open nodes
 
-    /// Looks for ACLs that give everybody more than reading. The client's own server does, so that the rule also holds under a
-    /// leader of Apache's.
+    /// Applies the policy for ACLs that grant everyone more than read permission. The client's own server checks this,
+    /// so that the policy also holds under an Apache leader.
     ///
     /// - Returns: whether the write has been refused.
     mutating func refusesOpenNode(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) -> Bool
     {
-        // What cannot be decoded is refused in the next step.
+        // A malformed request passes here, and is refused when the write is processed.
         guard let write = request.decode(body), let path = write.openedPath else { return false }
         let refuses = options.access.openNodes == .refuse
         if openNodeLines.allows(now: connections.now) {

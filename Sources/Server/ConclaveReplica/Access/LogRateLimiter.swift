@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Keeps strangers from filling a log: only so many lines of one kind in some time.
+/// Allows a fixed number of log lines per interval, so that remote peers cannot flood the log.
 package struct LogRateLimiter: Sendable {
     private let lines: Int
     private let milliseconds: Int64
@@ -13,10 +13,11 @@ package struct LogRateLimiter: Sendable {
         self.milliseconds = milliseconds
     }
 
-    /// For what may happen thousands of times a second: a line at once, and then one every ten seconds.
+    /// A limiter for very frequent events, which allows one line at once and then one every ten seconds.
     package static var rare: LogRateLimiter { LogRateLimiter(1, perMilliseconds: 10_000) }
 
-    /// - Returns: how often it has happened since the last line, if another may be written; `nil` otherwise.
+    /// Counts occurrences of the event. If a line may be logged now, returns the count since the previous line;
+    /// otherwise `nil`.
     package mutating func happened(_ times: Int = 1, now: Instant) -> Int? {
         if now >= end { (end, used) = (now.advanced(byMilliseconds: milliseconds), 0) }
         used += 1

@@ -1,16 +1,18 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// Whether a server that has dialled this one may be who it claims to be.
+/// Decides whether a server that has connected may use the id that it claims.
 package struct PeerAdmission: Sendable {
     package var refusesUnlisted = false
-    /// Whether its certificate must be for a host that the list has for its id. Where it connects from does not matter.
+    /// Whether the peer's certificate must match a host that the configuration lists for its id. Its source address is
+    /// ignored.
     package var checksCertificate = false
 
     package init() {}
 
-    /// - Parameter isCertified: whether its certificate is for a host; `nil` if it has shown none and did not have to.
-    /// - Returns: why not; `nil` if it may.
+    /// - Parameter isCertified: tests whether the peer's certificate is valid for a host; `nil` if no certificate was
+    ///   required or shown.
+    /// - Returns: the reason to refuse the peer; `nil` if it is admitted.
     package func objection(
         to server: ServerID, among members: [EnsembleMember], isCertified: ((String) -> Bool)?
     ) -> String? {

@@ -3,27 +3,27 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveWire
 
-/// Stands before a connection that another server has dialled, until that has logged in and said who it is.
+/// Holds back an incoming connection from another server until that server has logged in and sent its id.
 ///
 /// ```
 /// election port:  handshake with its id ─ SASL ─ votes…
 /// other ports:    SASL ─ FOLLOWERINFO or OBSERVERINFO with its id…
 /// ```
 ///
-/// The machines behind it see neither the connection nor a byte before, and never the packets of SASL.
+/// The consensus machines learn of the connection only when it has passed, and never see the SASL packets.
 package struct PeerGate: Sendable {
     package enum Verdict: Equatable, Sendable {
         case undecided
-        /// Who it claims to be, and what the machine gets.
+        /// The peer has passed, with the id that it claims and the buffered bytes to hand to the machine.
         case passed(ServerID, [UInt8])
         case refused(String)
     }
 
-    /// What is asked of the other server.
+    /// The SASL login that is expected of the peer.
     package struct Demand: Sendable {
         let conversation: DigestMD5
         let logins: [Login]
-        /// Without this, who does not log in passes too.
+        /// If this is `false`, a peer passes even without a successful login.
         let isRequired: Bool
 
         package init(_ conversation: DigestMD5, logins: [Login], isRequired: Bool) {
@@ -34,14 +34,14 @@ package struct PeerGate: Sendable {
     }
 
     private let port: PeerPort
-    /// `nil` without SASL, and when it is over.
+    /// The pending login; `nil` if SASL is disabled or the exchange has finished.
     private var demand: Demand?
     private var hasChallenged = false
     private var unread: [UInt8] = []
     private var greeting: (server: ServerID, bytes: [UInt8])?
-    /// Why a server that passes has not logged in.
+    /// Why the peer's login failed or was missing. The peer can still pass if a login is optional.
     package private(set) var flaw: String?
-    /// As whom it has.
+    /// The user as which the peer has logged in.
     package private(set) var user: String?
 
     package init(_ port: PeerPort, demanding demand: Demand?) {
@@ -49,7 +49,7 @@ package struct PeerGate: Sendable {
         self.demand = demand
     }
 
-    /// - Parameter reply: gets what is to be sent, whatever the verdict.
+    /// - Parameter reply: receives the bytes to send to the peer, which must be sent regardless of the verdict.
     package mutating func received(_ bytes: [UInt8], reply: inout [UInt8]) -> Verdict {
         unread += bytes
         do throws(DecodingError) {
@@ -69,7 +69,8 @@ package struct PeerGate: Sendable {
         }
     }
 
-    /// Nothing more comes. A server with a lower id only greets, so that it is dialled back.
+    /// Returns the verdict after the peer has closed the connection. A server with a lower id sends only its handshake,
+    /// in order to be dialled back.
     package func ended() -> Verdict {
         guard let greeting, let demand, !hasChallenged, unread.isEmpty else { return .undecided }
         return demand.isRequired ? .refused(Self.noLogin) : .passed(greeting.server, greeting.bytes)
@@ -102,7 +103,7 @@ package struct PeerGate: Sendable {
         return true
     }
 
-    /// The id in the first packet: `int kind | long zxid | int length | long id`.
+    /// Reads the learner's id from its first packet: `int kind | long zxid | int length | long id`.
     private func learner() throws(DecodingError) -> ServerID? {
         guard unread.count >= 16 else { return nil }
         var reader = ByteReader(unread)

@@ -3,11 +3,12 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveWire
 
-/// Logs in on a connection that this server has dialled, and holds back what the machine sends meanwhile. See ``PeerGate``.
+/// Logs in on a connection that this server has dialled, and holds back what the machine sends meanwhile. See
+/// ``PeerGate``.
 package struct PeerLogin: Sendable {
     package enum Progress: Equatable, Sendable {
         case goingOn
-        /// With what has come behind the last packet, for the machine.
+        /// The login has succeeded. The bytes arrived after the last SASL packet, and go to the machine.
         case done([UInt8])
         case failed(String)
     }
@@ -18,7 +19,7 @@ package struct PeerLogin: Sendable {
     package private(set) var hasBegun = false
     private var held: [UInt8] = []
     private var unread: [UInt8] = []
-    /// What a server that knows the password answers; `nil` before its challenge.
+    /// The final token that is expected from a peer that knows the password; `nil` before the peer's challenge.
     private var confirmation: [UInt8]?
 
     package init(_ port: PeerPort, _ conversation: DigestMD5, as login: Login) {
@@ -27,12 +28,13 @@ package struct PeerLogin: Sendable {
         self.login = login
     }
 
-    /// Takes what the machine sends; who dials speaks first on every port.
+    /// Buffers the machine's output and starts the login. On every port the dialling server sends first.
     ///
-    /// - Returns: what goes out now.
+    /// - Returns: the bytes to send now.
     package mutating func send(_ bytes: [UInt8]) -> [UInt8] {
         held += bytes
-        // The machine's own handshake is well formed, but perhaps not complete.
+        // Ignoring a decoding error is safe, because this server wrote the handshake. It may still be incomplete,
+        // though.
         guard !hasBegun, let count = port == .election ? (try? ElectionHandshake.decode(held))?.count : 0 else {
             return []
         }

@@ -1,11 +1,10 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Names one accepted connection for as long as the server runs; never used again.
+/// Identifies an accepted client connection. Ids are not reused while the server runs.
 package struct ConnectionID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
 
-    /// Takes a serial number.
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 
     package static func < (left: ConnectionID, right: ConnectionID) -> Bool { left.rawValue < right.rawValue }
@@ -14,7 +13,7 @@ package struct ConnectionID: Hashable, Comparable, Sendable {
 /// What the server knows about one client connection. Only the ``ConnectionTable`` changes it.
 struct ClientConnection: Sendable {
     enum Phase: Sendable, Equatable {
-        /// Nothing decided yet: a connect request or a four-letter word must come.
+        /// The connection is new. A connect request or a four-letter word must arrive before the deadline.
         case fresh(deadline: Instant)
         /// The session is being created; nothing is read until it exists.
         case creating(SessionID)
@@ -23,16 +22,16 @@ struct ClientConnection: Sendable {
         case closing
     }
 
-    /// Why its next request is not taken, see ``TurnBudget``.
+    /// Why the connection's next request has to wait; see ``TurnBudget``.
     enum Delay: Sendable {
         case none, untilTurn
-        /// Until all of its requests are answered.
+        /// The connection waits until all of its outstanding requests are answered.
         case untilAnswered
     }
 
     let id: ConnectionID
     let peer: String
-    /// The address alone, for the `ip` scheme and for limits per address.
+    /// The peer's address without its port, for the `ip` scheme and for limits per address.
     let peerAddress: String
     let established: WallTime
     var phase: Phase
@@ -42,20 +41,21 @@ struct ClientConnection: Sendable {
     var order = ReplyOrder()
     var share = TurnBudget.Share()
     var delay = Delay.none
-    /// Its next request waits. The socket may still be read for the pings behind that request.
+    /// Whether back-pressure holds the next request. The socket may still be read to find the pings behind that
+    /// request.
     var isHeld = false
     var pings = PingScanner()
     var isReadingPaused = false
     var isQueuedForResume = false
     var isDirty = false
-    /// The client had closed it when its first bytes were read.
+    /// Whether the client had already closed the connection when its first bytes were read.
     var isAbandoned = false
-    /// How much of what was received waits for the request throttle, and since when.
+    /// How many received bytes the request throttle is holding, and since when.
     var throttled = (bytes: 0, since: Instant.start)
     /// Whether the client's handshake has the read-only byte, which old clients lack.
     var handshakeHasReadOnly = true
     var sessionTimeoutMilliseconds: Int32 = 0
-    /// Until when a request would not move the end of the session.
+    /// Before this time, a request would not change the session's expiry, so the session need not be touched.
     var touchedUntil = Instant(nanoseconds: .min)
     var statistics = ConnectionStatistics()
 
@@ -64,13 +64,15 @@ struct ClientConnection: Sendable {
     /// While a mebibyte of replies waits for the client, no more of its requests are processed.
     @inline(__always) var hasRoomForReplies: Bool { output.count < 1 << 20 }
 
-    /// Whether the pings behind its held requests are answered. That is needless if it only waits for the next turn.
+    /// Whether pings behind held requests are answered out of order. That is unnecessary if the connection only waits
+    /// for the next turn.
     var getsPingsEarly: Bool {
         guard case .established = phase else { return false }
         return credentials.isAdmitted && delay != .untilTurn && hasRoomForReplies && !pings.hasSeenClose
     }
 
-    /// A standalone server answers pings in order, as Apache's does, but lets none wait longer than this for a slow disk.
+    /// A standalone server answers pings in order, as Apache's does, but lets none wait longer than this for a slow
+    /// disk.
     var longestPingWaitMilliseconds: Int64 { Int64(sessionTimeoutMilliseconds) / 10 }
 
     func pingDeadline(now: Instant) -> Instant { now.advanced(byMilliseconds: longestPingWaitMilliseconds) }

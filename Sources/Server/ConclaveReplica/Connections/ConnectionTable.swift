@@ -2,20 +2,20 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// The connections of clients: their input, their replies in order, their watches, and back-pressure.
+/// The client connections, with their input, ordered replies, watches and back-pressure.
 ///
-/// A connection has a *slot* while it is open, so that no request has to look it up.
+/// An open connection has a *slot*, a fixed array index, so that requests need no dictionary lookup.
 struct ConnectionTable: Sendable {
-    /// An output buffer of this size is handed over or let go, instead of being used again.
+    /// An output buffer of this size is handed to the driver or freed, instead of being reused.
     private static let largeOutputBytes = 1 << 16
 
-    /// The moment of the event that is being dealt with.
+    /// The time of the event that is being handled.
     var now: Instant
-    /// What replies name as the last applied transaction.
+    /// The zxid of the last applied transaction, which reply headers carry.
     var lastApplied: Zxid
     var statistics = ServerStatistics()
     var budget: TurnBudget
-    /// A watcher's number is that of its connection.
+    /// The clients' watches. A watcher's id is the raw value of its connection id.
     var watches: WatchTable
 
     private let options: ServerOptions
@@ -37,7 +37,7 @@ struct ConnectionTable: Sendable {
         watches = WatchTable(budget: options.watchBudget)
     }
 
-    // MARK: Finding
+    // MARK: Lookup
 
     subscript(slot: Int) -> ClientConnection { @inline(__always) _read { yield slots[slot] } }
 
@@ -48,13 +48,13 @@ struct ConnectionTable: Sendable {
 
     func slot(of id: ConnectionID) -> Int? { slotOfID[id] }
 
-    /// Of the connection on which a session is established.
+    /// Returns the slot of the connection on which a session is established.
     func slot(of session: SessionID) -> Int? { slotOfSession[session] }
 
-    /// Of all connections, the oldest first.
+    /// The slots of all connections, oldest first.
     var openSlots: [Int] { slotOfID.sorted { $0.key < $1.key }.map(\.value) }
 
-    /// Those that are established here, in no order.
+    /// The sessions that are connected to this server, in no particular order.
     var sessions: some Collection<SessionID> { slotOfSession.keys }
 
     /// Whether a request's connection still wants the reply.
@@ -80,7 +80,7 @@ struct ConnectionTable: Sendable {
         return connection.id
     }
 
-    /// Lets the output go out and then the connection; whatever else arrives on it is dropped.
+    /// Closes a connection after flushing its output. Further input is dropped.
     mutating func close(_ slot: Int, _ reason: DropReason) {
         guard !slots[slot].isClosing else { return }
         enter(.closing, slot)
@@ -92,17 +92,18 @@ struct ConnectionTable: Sendable {
         if let slot = slotOfSession[session] { close(slot, reason) }
     }
 
-    /// Closes all that have a session, or are about to get one.
+    /// Closes all connections that have a session or are waiting for one.
     mutating func closeSessions(_ reason: DropReason) {
         for slot in slots.indices where slots[slot].session != nil { close(slot, reason) }
     }
 
-    /// When ``takeLatePings()`` or ``closeSilent()`` is wanted. Whole seconds keep the latter from moving with every event.
+    /// When to call ``takeLatePings()`` or ``closeSilent()``. The latter is due on whole seconds, so that the deadline
+    /// does not move with every event.
     var nextDeadline: Instant {
         freshCount > 0 ? min(pingsDue, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000)) : pingsDue
     }
 
-    /// Closes those that have not asked for a session in time.
+    /// Closes the connections that have not sent a connect request in time.
     mutating func closeSilent() {
         guard freshCount > 0 else { return }
         for slot in slots.indices {
@@ -110,13 +111,13 @@ struct ConnectionTable: Sendable {
         }
     }
 
-    /// The socket is gone.
+    /// Frees the slot of a connection whose socket has closed.
     mutating func remove(_ id: ConnectionID) {
         guard let slot = slotOfID.removeValue(forKey: id) else { return }
         if !slots[slot].isClosing { statistics.lostConnections += 1 }
         statistics.unanswered -= slots[slot].order.outstanding
         enter(.closing, slot)
-        // A new value lets go of the buffers.
+        // Overwrite the slot to release the connection's buffers.
         slots[slot] = ClientConnection(
             id: ConnectionID(rawValue: 0), peer: "", peerAddress: "", established: WallTime(milliseconds: 0),
             phase: .closing, decoder: FrameDecoder(), credentials: Credentials(address: "", options.access))
@@ -141,7 +142,7 @@ struct ConnectionTable: Sendable {
 
     mutating func abandon(_ slot: Int) { slots[slot].isAbandoned = true }
 
-    /// Has the driver answer a four-letter word. Nothing more is read.
+    /// Asks the driver to answer a four-letter word, and stops reading from the connection.
     mutating func takeCommand(_ word: String, _ slot: Int) {
         enter(.fresh(deadline: .distantFuture), slot)
         pause(slot)
@@ -155,7 +156,8 @@ struct ConnectionTable: Sendable {
         close(slot, .commandAnswered)
     }
 
-    /// `nil` if it has not come yet, or is malformed and has closed the connection.
+    /// Decodes the connect request. Returns `nil` if it is incomplete, or if it is malformed, which also closes the
+    /// connection.
     mutating func takeConnectRequest(_ slot: Int) -> ConnectRequest? {
         do {
             guard let range = try slots[slot].decoder.nextFrame() else { return nil }
@@ -172,13 +174,13 @@ struct ConnectionTable: Sendable {
         }
     }
 
-    /// Nothing is read until the session is established or refused.
+    /// Suspends the connection's requests until its session is established or refused.
     mutating func awaitSession(_ session: SessionID, timeoutMilliseconds: Int32, _ slot: Int) {
         enter(.creating(session), slot)
         slots[slot].sessionTimeoutMilliseconds = timeoutMilliseconds
     }
 
-    /// Tells the client that it has its session, and ends the connection that had it.
+    /// Sends the connect response, and closes the session's previous connection.
     mutating func establish(_ session: SessionID, timeoutMilliseconds: Int32, isReadOnly: Bool, _ slot: Int) {
         close(session: session, .sessionMoved(session))
         enter(.established(session), slot)
@@ -208,7 +210,8 @@ struct ConnectionTable: Sendable {
         slots[slot].pings.received(byteCount: bytes.count)
     }
 
-    /// Cuts the next frame in place. Of one that is too long only the header is there: its sender must hear why it is refused.
+    /// Returns the next frame's range in the input buffer, and its length. For an oversized frame only the request
+    /// header is kept, so that the client can get an error reply.
     @inline(__always)
     mutating func nextFrame(_ slot: Int) -> (range: Range<Int>, bytes: Int)? {
         do {
@@ -230,9 +233,11 @@ struct ConnectionTable: Sendable {
 
     mutating func noteXid(of request: Request) { slots[request.slot].statistics.lastXid = Int64(request.xid) }
 
-    /// Whether a request now would move the end of its session: once for each tick in which the timeout may end.
+    /// Whether a request now would move the session's expiry, which happens once per tick because sessions expire on
+    /// tick boundaries.
     ///
-    /// A session that another server has negotiated may be shorter than two ticks of this one. Then every millisecond counts.
+    /// A session that another server negotiated may be shorter than two of this server's ticks. It is then due every
+    /// millisecond.
     @inline(__always)
     mutating func isTouchDue(_ slot: Int) -> Bool {
         guard now >= slots[slot].touchedUntil else { return false }
@@ -246,7 +251,7 @@ struct ConnectionTable: Sendable {
 
     // MARK: The order of replies
 
-    /// Later requests wait for the reply to this one.
+    /// Registers a write or sync, so that the connection's later requests wait for its reply.
     mutating func beginWrite(_ request: Request) {
         slots[request.slot].order.beganWrite()
         statistics.unanswered &+= 1
@@ -280,7 +285,7 @@ struct ConnectionTable: Sendable {
         return pings
     }
 
-    /// Refuses a request after the writes that the connection has sent before.
+    /// Refuses a request. The error reply follows the replies to the connection's earlier writes.
     mutating func refuse(_ request: Request, _ code: ZooKeeperError.Code, _ size: SizeRefusal? = nil) {
         guard slots[request.slot].order.outstanding > 0 else { return fail(request, code, size) }
         statistics.unanswered &+= 1
@@ -290,7 +295,7 @@ struct ConnectionTable: Sendable {
         }
     }
 
-    /// The next read that waits for no write any more. Refusals before it are sent.
+    /// Returns the next queued read whose preceding writes are answered. Error replies queued before it are sent first.
     @inline(__always)
     mutating func nextDeferredRead(_ slot: Int) -> (request: Request, body: [UInt8])? {
         while slots[slot].order.hasDeferred, !slots[slot].isClosing, let next = slots[slot].order.next() {
@@ -319,7 +324,8 @@ struct ConnectionTable: Sendable {
         endReply(to: request, start, zxid: zxid, isWhole: (try? body(&self[output: request])) != nil)
     }
 
-    /// The same in two calls, with the body written between them: a closure that reads the tree would be given a copy of it.
+    /// Begins a reply, which the caller completes by writing the body and calling `endReply`. This avoids a closure,
+    /// which would copy the tree if it captured it.
     mutating func beginReply(to request: Request, _ code: ZooKeeperError.Code = .ok, zxid: Zxid? = nil) -> Int {
         slots[request.slot].output.openReplyFrame(xid: request.xid, zxid: zxid ?? lastApplied, error: code)
     }
@@ -332,7 +338,7 @@ struct ConnectionTable: Sendable {
     mutating func endReply(to request: Request, _ start: Int, zxid: Zxid? = nil, isWhole: Bool = true) {
         let (slot, zxid) = (request.slot, zxid ?? lastApplied)
         guard isWhole, slots[slot].output.count - start <= options.answerBytes else {
-            // With the memory that it has taken.
+            // Discard the partial reply. Copying the earlier output into a new array also frees the reply's memory.
             slots[slot].output.bytes = Array(slots[slot].output.bytes[..<(start - 4)])
             return fail(request, .marshallingError)
         }
@@ -345,17 +351,18 @@ struct ConnectionTable: Sendable {
         sent(slot)
     }
 
-    /// - Parameter zxid: of the change; unknown for one that a client has missed, as at Apache's server.
+    /// - Parameter zxid: the zxid of the change. As in Apache ZooKeeper, it is unknown for an event that a client
+    ///   missed while disconnected.
     mutating func sendEvent(_ kind: WatchEvent.Kind, _ path: NodePath, zxid: Zxid, _ slot: Int) {
         guard !slots[slot].isClosing else { return }
         let before = slots[slot].output.count
         slots[slot].output.writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
-        // Without the frame's length, as for replies.
+        // Exclude the frame's length prefix, as the statistics for replies do.
         statistics.eventBytes &+= slots[slot].output.count - before - 4
         budget.spend(TurnBudget.event)
         sent(slot)
         guard slots[slot].output.count > options.outputLimitBytes else { return }
-        // Nobody reads them: let go of the bytes with the connection.
+        // The client is not reading its events, so free the buffer and close the connection.
         slots[slot].output = ByteWriter()
         close(slot, .outputLimit(options.outputLimitBytes))
     }
@@ -408,8 +415,8 @@ struct ConnectionTable: Sendable {
         return now.milliseconds(since: slots[slot].throttled.since)
     }
 
-    /// Whether the turn has room for a request. If not, its frame is put back, and the connection waits until its turn has
-    /// come or its writes are answered.
+    /// Whether this turn of the event loop has budget for a request. If not, the frame is put back, and the connection
+    /// waits for a later turn or until its writes are answered.
     @inline(__always)
     mutating func admits(_ request: Request, frame: Range<Int>, cost: @autoclosure () -> Int) -> Bool {
         guard budget.isLimited else { return true }
@@ -429,7 +436,7 @@ struct ConnectionTable: Sendable {
         return false
     }
 
-    /// No more of the connection's requests are taken for now.
+    /// Stops charging work to this connection's share of the turn budget.
     mutating func endRun(_ slot: Int) { if budget.isCharging { budget.endRun(&slots[slot].share) } }
 
     /// The turn of a postponed connection has come.
@@ -486,7 +493,7 @@ struct ConnectionTable: Sendable {
         dirty.removeAll(keepingCapacity: true)
     }
 
-    /// Lends what is to be sent on a connection, and empties it.
+    /// Passes a connection's pending output to `send`, and then empties the buffer.
     mutating func flush(_ slot: Int, _ send: (_ bytes: [UInt8], _ mayKeep: Bool) -> Void) {
         guard slots[slot].output.count > 0 else { return }
         let isLarge = slots[slot].output.count >= Self.largeOutputBytes

@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// How many clients may connect within a while: a bucket of tokens that fills with time; each of them takes some out.
+/// A token bucket that limits the rate of connect requests.
 ///
-/// Under a steady rush those that come late would never find a token. So, if it is asked to, it also turns clients away by chance: the more
-/// often, the longer the bucket has been empty.
+/// Under sustained overload, late clients would never find a token. So the throttle can also reject clients at random,
+/// with a probability that grows while the bucket is empty.
 ///
-/// Source: `BlueThrottle` of the reference; Feng, Kandlur, Saha, Shin: BLUE, A New Class of Active Queue Management Algorithms (1999).
+/// Source: Apache ZooKeeper's `BlueThrottle`; Feng, Kandlur, Saha, Shin: BLUE, A New Class of Active Queue Management
+/// Algorithms (1999).
 struct ConnectionThrottle: Sendable {
     private let options: ThrottleOptions
     private var tokens: Int64
     private var filled: Instant
     private var judged: Instant
-    /// How often clients are turned away by chance, from 0 to 1.
+    /// The probability of rejecting a client at random, from 0 to 1.
     private(set) var dropChance = 0.0
     private var random: SeededRandom
 
@@ -23,7 +24,7 @@ struct ConnectionThrottle: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// What a client wants when it connects.
+    /// The kind of session that a connect request asks for.
     enum Request { case globalSession, localSession, renewal }
 
     /// Whether a client may connect now.
@@ -32,7 +33,7 @@ struct ConnectionThrottle: Sendable {
         fill(now: now)
         if options.freezeMilliseconds >= 0 {
             judge(now: now)
-            // 53 bits are what a number of this type holds.
+            // Use 53 random bits, which is the precision of a `Double`.
             if Double(random.next() >> 11) / Double(1 << 53) < dropChance { return false }
         }
         let price = options.price(of: request)
@@ -45,7 +46,7 @@ struct ConnectionThrottle: Sendable {
         let passed = now.milliseconds(since: filled)
         guard passed > options.fillMilliseconds else { return }
         filled = now
-        // In two steps, so that no pause overflows.
+        // After a long pause the product can overflow, which simply fills the bucket.
         let (gained, overflow) = passed.multipliedReportingOverflow(by: options.gain)
         let missing = options.capacity - tokens
         tokens += overflow ? missing : min(missing, gained / max(1, options.fillMilliseconds))
@@ -64,18 +65,19 @@ struct ConnectionThrottle: Sendable {
 
 /// Apache's keys `connection_throttle_…`, with their defaults.
 package struct ThrottleOptions: Sendable, Equatable {
-    /// How many may connect at one time; 0 for any number.
+    /// The size of the bucket, which is the largest burst of connect requests; 0 disables the throttle.
     package var tokens = 0
-    /// So many tokens come back in so many milliseconds.
+    /// The bucket regains `fillCount` tokens every `fillMilliseconds`.
     package var fillCount = 1
     package var fillMilliseconds: Int64 = 1
-    /// How long the chance of being turned away stays as it is; -1 for nobody is turned away by chance.
+    /// The interval between adjustments of the drop probability; -1 disables random drops.
     package var freezeMilliseconds: Int64 = -1
     package var dropIncrease = 0.02
     package var dropDecrease = 0.002
-    /// What part of the tokens may be missing when the chance sinks.
+    /// The drop probability decreases only while at most this fraction of the tokens is missing.
     package var decreaseRatio = 0.0
-    /// Whether sessions that cost more take more tokens; the numbers above are then for global ones.
+    /// Whether each kind of session costs its own number of tokens. `tokens` and `fillCount` then count global
+    /// sessions.
     package var isWeighted = false
     package var globalWeight = 3
     package var localWeight = 1
@@ -83,7 +85,7 @@ package struct ThrottleOptions: Sendable, Equatable {
 
     package init() {}
 
-    /// A global session never costs less than a local one.
+    /// The price of a global session in tokens, which is never less than the price of a local session.
     private var unit: Int64 { isWeighted ? Int64(max(1, globalWeight, localWeight)) : 1 }
     var capacity: Int64 { Int64(tokens) * unit }
     var gain: Int64 { Int64(fillCount) * unit }

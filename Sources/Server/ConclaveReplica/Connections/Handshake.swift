@@ -1,14 +1,14 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Judges the first bytes of a connection: a four-letter word or a connect request.
+/// Handles the first bytes of a client connection, which are a four-letter word or a connect request.
 ///
 /// Source: ClientProtocol.md, section 2 (order of the decisions) and section 13.
 struct Handshake: Sendable {
-    /// Without a leader: until when clients that connect wait for one, instead of being turned away.
+    /// While there is no leader, new clients wait for one until this time instead of being rejected.
     private(set) var expectsLeaderUntil: Instant?
     private(set) var throttle: ConnectionThrottle
-    /// Words that the driver answers; anything else in their place is the length of a frame.
+    /// The four-letter words that the driver answers. Any other first four bytes are the length of a frame.
     private let words: Set<String>
     private let leaderServesClients: Bool
     private let newSession: ConnectionThrottle.Request
@@ -27,14 +27,15 @@ struct Handshake: Sendable {
 
     mutating func leaderFound(now: Instant) { if expectsLeaderUntil != nil { expectsLeaderUntil = now } }
 
-    /// Whether those who have waited are now served or turned away.
+    /// Returns `true` once when the wait for a leader ends, so that the waiting clients are served or rejected.
     mutating func endsWaiting(now: Instant) -> Bool {
         guard let end = expectsLeaderUntil, end <= now else { return false }
         expectsLeaderUntil = nil
         return true
     }
 
-    /// The four-letter word that a connection has begun with. Clients check with one whether a server runs, so it never waits.
+    /// Returns the four-letter word at the start of a new connection. Such words serve as health checks, so they are
+    /// never delayed.
     func word(on slot: Int, _ connections: borrowing ConnectionTable) -> String? {
         guard case .fresh = connections[slot].phase else { return nil }
         let word = String(decoding: connections[slot].decoder.buffer.prefix(4), as: UTF8.self)
@@ -59,7 +60,8 @@ struct Handshake: Sendable {
         to request: ConnectRequest, on slot: Int, as role: ServingRole, _ connections: borrowing ConnectionTable
     ) -> DropReason? {
         guard role != .none else { return .notServing }
-        // The client has gone on elsewhere, and would lose that connection.
+        // The client has closed this connection and reconnected elsewhere. Moving its session here would break the new
+        // connection.
         if connections[slot].isAbandoned, request.session != .none, connections[slot].decoder.pendingBytes == 0 {
             return .sessionMoved(request.session)
         }

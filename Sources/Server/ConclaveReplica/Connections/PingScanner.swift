@@ -3,9 +3,9 @@ import ConclaveWire
 
 /// Finds the pings and heartbeats behind the requests that back-pressure holds in a connection's input.
 ///
-/// A client has one connection, so its pings queue behind its writes. If the server only stopped reading, a slow disk or
-/// another client's bulk load would cost that client its session. The replies to pings have reserved xids, so they may
-/// overtake other replies. The scanner looks at each frame once, and leaves the input unchanged.
+/// A client has one connection, so its pings queue behind its writes. If the server only stopped reading, a slow disk
+/// or another client's bulk load would cost that client its session. The replies to pings have reserved xids, so they
+/// may overtake other replies. The scanner looks at each frame once, and leaves the input unchanged.
 struct PingScanner: Sendable {
     /// How many bytes at the end of the input have not been scanned. The input itself may be shorter.
     private var unscannedBytes = 0

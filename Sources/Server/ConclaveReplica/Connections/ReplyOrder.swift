@@ -1,19 +1,19 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Keeps the replies of one connection in the order of its requests: what needs no transaction waits for the writes before it.
+/// Keeps a connection's replies in request order. Reads and errors wait for the writes that precede them.
 struct ReplyOrder: Sendable {
     enum Deferred: Sendable {
         case read(Request, body: [UInt8])
         case failure(Request, ZooKeeperError.Code, SizeRefusal?)
     }
 
-    /// Writes and syncs, which are only counted.
+    /// How many writes and syncs have begun and have been answered. They are only counted, not queued here.
     private var began = 0
     private var answered = 0
     private var deferred = RingBuffer<(after: Int, request: Deferred)>()
 
-    /// Requests that are not answered yet.
+    /// The number of unanswered requests.
     var outstanding: Int { began &- answered &+ deferred.count }
     var hasDeferred: Bool { !deferred.isEmpty }
 
@@ -42,7 +42,7 @@ struct ReplyOrder: Sendable {
         return pings
     }
 
-    /// The next request that waits for no write any more.
+    /// Removes and returns the next deferred request if all writes before it have been answered.
     mutating func next() -> Deferred? {
         deferred.popFirst(where: { [answered] in $0.after <= answered })?.request
     }

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// What a server has counted about its clients. No decision depends on it.
+/// A server's counters about its clients. They are for monitoring only, and affect no decision.
 package struct ServerStatistics: Sendable {
     package var received: Int64 = 0
     package var sent: Int64 = 0
@@ -12,25 +12,25 @@ package struct ServerStatistics: Sendable {
     package var responseBytes = 0
     package var eventBytes = 0
 
-    /// Open now, and since the start.
+    /// The number of connections that are open now. `openedConnections` counts all since the start.
     package var connections = 0
     package var openedConnections = 0
     package var rejectedConnections = 0
-    /// Ended by the client or the network, and not by this server or a request to close the session.
+    /// The number of connections that the client or the network ended without closing the session.
     package var lostConnections = 0
-    /// Opened without TLS.
+    /// The number of connections opened without TLS.
     package var plainConnections = (local: 0, remote: 0)
-    /// Connect requests, writes, syncs and the reads after them, of open connections.
+    /// The number of unanswered connect requests, writes, syncs and deferred reads on open connections.
     var unanswered = 0
     package var silentConnections = 0
     package var connectRequests = 0
     package var returningSessions = 0
     package var sessionsExpired: Int64 = 0
-    /// At any port.
+    /// The number of failed authentications on all ports.
     package var authenticationFailures: Int64 = 0
     package var failedHandshakes = 0
 
-    /// What `srst` sets back.
+    /// Resets the counters that the `srst` command clears.
     mutating func reset() {
         (received, sent, latency) = (0, 0, LatencyStatistics())
         (lastResponseBytes, smallestResponseBytes, largestResponseBytes) = (-1, -1, -1)
@@ -84,14 +84,14 @@ package struct ConnectionStatistics: Sendable {
     }
 }
 
-/// Least, mean and greatest of a series of microseconds, told in milliseconds.
+/// The minimum, mean and maximum of latencies, which are recorded in microseconds and reported in milliseconds.
 package struct LatencyStatistics: Sendable {
     private var least = Int64.max
     private var greatest: Int64 = 0
     private var total: Int64 = 0
     private var count: Int64 = 0
 
-    /// Rounded outward, so that the average lies between them.
+    /// The minimum is rounded down and the maximum up, so that the average always lies between them.
     package var minimum: Int64 { count == 0 ? 0 : least / 1_000 }
     package var maximum: Int64 { (greatest + 999) / 1_000 }
     package var average: Double { count == 0 ? 0 : Double(total) / Double(count) / 1_000 }

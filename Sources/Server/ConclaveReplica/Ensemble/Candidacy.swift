@@ -2,29 +2,30 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 
-/// Whether a server stands for election, which role it takes next, and how patient it is while a role begins.
+/// Tracks whether a server is a candidate in elections, which role it takes next, and the timeout for establishing that
+/// role.
 ///
-/// Each attempt that fails after a while doubles the patience, until the server serves again. So where every disk or link is
-/// slower than the time-outs, a leader is still found.
+/// Each attempt that times out doubles the timeout, until the server serves again. So a leader is found even if every
+/// disk or link is slower than the configured timeouts.
 struct Candidacy: Sendable {
-    /// Who leads next by the word of the leader that a change of the ensemble has removed.
+    /// The successor that the previous leader designated when a reconfiguration removed it.
     var designated: ServerID?
-    /// What the election has decided. It waits for storage and for the end of the lease.
+    /// The election's result. It takes effect when storage is idle and the lease has expired.
     private(set) var decision: (leader: ServerID, state: PeerState)?
-    /// The end of the lease that it has given to a leader. Until then it takes no other role.
+    /// The end of the lease that this server has granted to a leader. It takes no other role before then.
     private var boundUntil: Instant
-    /// Whom it followed until its role ended.
+    /// The leader that this server followed until its last role ended.
     private var lostLeader: ServerID?
-    /// How many servers it has tried to follow since it last served.
+    /// How many times this server has dialled a server to follow since it last served.
     private var dials = 0
-    /// It votes for others only, in the election that is under way.
+    /// Whether this server only votes for others in the current election.
     private var standsAside = false
-    /// It does so until then in any case, because it has failed as a leader or its tree is wrong.
+    /// This server is not a candidate before this time, because it has failed as a leader or its tree is corrupt.
     private var asideUntil = Instant.start
-    /// When the election gave it the role that it does not serve in yet.
+    /// When this server was elected to a role in which it does not serve yet.
     private(set) var attemptSince: Instant?
     private var failures = 0
-    /// The leader that the last attempts could not reach, and how many they were.
+    /// The leader that recent attempts could not reach, and the number of those attempts.
     private var unreached: (leader: ServerID, count: Int)?
 
     private let firstPatienceMilliseconds: Int64
@@ -33,21 +34,23 @@ struct Candidacy: Sendable {
 
     init(_ options: EnsembleOptions, now: Instant) {
         leaseMilliseconds = options.leaseMilliseconds
-        // It may have given a lease just before it was started again.
+        // This server may have granted a lease just before it restarted.
         boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
-        // Busy disks may take half a second.
+        // Without a leader timeout, allow at least half a second, which a busy disk may need.
         let timeout = options.leaderTimeoutMilliseconds
         firstPatienceMilliseconds = timeout > 0 ? timeout : max(500, options.tickMilliseconds / 2)
         longestPatienceMilliseconds = max(firstPatienceMilliseconds, min(options.initMilliseconds, 3_600_000))
     }
 
-    /// How long a server that was elected waits at least for its disk, or for its followers. Slow syncs add to that.
+    /// The minimum time that an elected server waits for its disk or its followers. Slow syncs extend the wait.
     var patienceMilliseconds: Int64 { min(firstPatienceMilliseconds << failures, longestPatienceMilliseconds) }
 
-    /// What a learner adds to the heartbeats that its leader may miss. One failure is taken for that of a leader.
+    /// How many extra heartbeats may be missed after repeated failed attempts. A single failure is blamed on the leader
+    /// and adds none.
     var extraBeats: Int { failures < 2 ? 0 : EnsembleOptions.beatsPerTimeout * (1 << (failures - 1) - 1) }
 
-    /// How many times as long a learner waits between two dials: it must not spin through elections for a port that is closed.
+    /// Returns the factor for a learner's redial interval, so that a closed quorum port does not cause rapid repeated
+    /// elections.
     func backOff(toward leader: ServerID) -> Int64 {
         guard let unreached, unreached.leader == leader else { return 1 }
         return 1 << min(unreached.count, 5)
@@ -62,10 +65,12 @@ struct Candidacy: Sendable {
     /// Whether this server has won the election, and waits for its disk or a lease before it leads.
     var isElected: Bool { decision?.state == .leading }
 
-    /// Whether it has stood aside for long enough, and nobody else was elected.
+    /// Whether this server may be a candidate again, because its time to stand aside has passed and no leader was
+    /// elected.
     func mayStandAgain(now: Instant) -> Bool { standsAside && decision == nil && now >= asideUntil }
 
-    /// - Parameter isDiskSlow: it could not begin to lead soon.
+    /// - Parameter isDiskSlow: whether this server's disk would keep it from leading soon, so that it should not be a
+    ///   candidate.
     mutating func enterElection(isDiskSlow: Bool, now: Instant) -> (lostLeader: ServerID?, standsAside: Bool) {
         (designated, standsAside) = (nil, isDiskSlow || now < asideUntil)
         return (lostLeader.take(), standsAside)
@@ -75,7 +80,7 @@ struct Candidacy: Sendable {
         (decision, attemptSince) = ((leader, state), now)
     }
 
-    /// `nil` while a lease binds this server.
+    /// Removes and returns the election's result; `nil` while the lease that this server granted is still running.
     mutating func takeDecision(now: Instant) -> (leader: ServerID, state: PeerState)? {
         now >= boundUntil ? decision.take() : nil
     }
@@ -92,12 +97,12 @@ struct Candidacy: Sendable {
 
     mutating func served() { (attemptSince, failures, unreached, dials) = (nil, 0, nil, 0) }
 
-    /// A role has ended, or was not taken.
+    /// Records that a role has ended, or that this server did not take the role to which it was elected.
     mutating func ended(following followed: ServerID? = nil, hasReached: Bool = true, now: Instant) {
         (decision, lostLeader) = (nil, followed)
         let leader = hasReached ? nil : followed
         guard let since = attemptSince.take() else { return }
-        // More patience opens no port.
+        // A longer timeout does not help if the leader's port was unreachable, so that case is not counted.
         if leader == nil, now.milliseconds(since: since) >= firstPatienceMilliseconds / 2 {
             failures = min(failures + 1, 5)
         }
@@ -106,7 +111,7 @@ struct Candidacy: Sendable {
 
     mutating func standAside(until end: Instant) { asideUntil = end }
 
-    /// For long enough that the others can elect one of themselves.
+    /// Withdraws this server's candidacy for long enough that the other servers can elect a leader.
     mutating func standAside(roundTripMilliseconds: Int64, now: Instant) {
         let end = now.advanced(byMilliseconds: 2 * firstPatienceMilliseconds + 4 * roundTripMilliseconds)
         asideUntil = max(asideUntil, end)

@@ -4,9 +4,9 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Connections to the quorum port that came before this server knew that it leads, with what they sent.
+/// Buffers connections to the quorum port, and their input, until this server knows whether it leads.
 ///
-/// Others may know it sooner, by an election or by a change of the ensemble.
+/// Other servers may learn the result of an election or a reconfiguration sooner than the new leader does.
 struct EarlyLinks: Sendable {
     static let linkLimit = 64
     static let byteLimit = 64 << 10
@@ -15,7 +15,7 @@ struct EarlyLinks: Sendable {
 
     mutating func accept(_ link: LinkID, _ actions: inout [ReplicaAction]) {
         if links.count >= Self.linkLimit {
-            // Servers say at once who they are: who is silent makes room.
+            // Real learners identify themselves at once, so prefer to evict a connection that has sent nothing.
             let leaving = links.remove(at: links.firstIndex { $0.bytes.isEmpty } ?? 0)
             actions.append(.link(.close(leaving.link, "too many connections during the election")))
         }
@@ -35,7 +35,7 @@ struct EarlyLinks: Sendable {
 
     mutating func take() -> [(link: LinkID, bytes: [UInt8])] { exchange(&links, with: []) }
 
-    /// Nobody finds a leader here.
+    /// Closes all buffered connections, because this server will not lead.
     mutating func close(_ actions: inout [ReplicaAction]) {
         guard !links.isEmpty else { return }
         for (link, _) in take() { actions.append(.link(.close(link, "this server does not lead"))) }

@@ -2,11 +2,12 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 
-/// What a learner has for its leader, held back so that large writes do not fill a slow link in front of everything else.
+/// Flow control for the requests that a learner forwards, so that large writes on a slow link do not delay all other
+/// traffic.
 ///
-/// A write is on its way until its transaction has come back. Questions about a session pass the writes that wait, where that
-/// changes no answer: a client that comes back must be taken after everything that it has sent before, and the answers about one
-/// session are matched in order.
+/// A write is in flight until its transaction comes back from the leader. Session revalidations overtake queued writes,
+/// with two exceptions. A reconnecting client's revalidation must follow that client's earlier requests. The
+/// revalidations of one session keep their order, because replies are matched by order.
 struct ForwardQueue: Sendable {
     private struct Sent: Sendable {
         let session: SessionID
@@ -21,8 +22,8 @@ struct ForwardQueue: Sendable {
 
     init(window: SendWindow) { self.window = window }
 
-    /// - Parameter calls: what has come since the last time.
-    /// - Returns: what is to be sent now, in order.
+    /// - Parameter calls: the new requests for the leader.
+    /// - Returns: the requests to send now, in order.
     mutating func pass(_ calls: [LeaderCall], now: Instant) -> [LeaderCall] {
         var passed = waiting.isEmpty ? [] : takeAdmitted(now: now)
         var index = 0
@@ -50,7 +51,8 @@ struct ForwardQueue: Sendable {
         return admitted
     }
 
-    /// The leader has sent a transaction. It makes one of every write, in order, refused ones included.
+    /// Frees window space when a forwarded write's transaction arrives. The leader turns every write into a transaction
+    /// in order, even a refused one.
     mutating func cameBack(_ header: TransactionHeader, now: Instant) {
         guard let write = sent.popFirst(where: { $0.session == header.session && $0.cxid == header.cxid }) else {
             return
@@ -59,7 +61,8 @@ struct ForwardQueue: Sendable {
     }
 
     private mutating func admits(_ call: LeaderCall, now: Instant) -> Bool {
-        // These are short, and may come to no transaction.
+        // Syncs, revalidations and session requests bypass the window, because they are short and may produce no
+        // transaction.
         guard case .request(let request, _) = call, request.operation != .sync, request.operation != .createSession,
             request.operation != .closeSession
         else { return true }
@@ -77,7 +80,7 @@ struct ForwardQueue: Sendable {
     private mutating func count(_ call: LeaderCall, by change: Int) {
         let (session, isQuestion) =
             switch call {
-            // A ping must not come before its session either.
+            // Count createSession like a revalidation, so that a ping cannot overtake the creation of its session.
             case .request(let request, _): (request.session, request.operation == .createSession)
             case .revalidate(let session, _, _): (session, true)
             }

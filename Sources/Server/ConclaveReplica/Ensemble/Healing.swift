@@ -4,25 +4,28 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// How far a server is with getting back what it has lost: from a leader if the others have one, else entry by entry from anybody.
-/// If neither helps, it logs an error for the operator.
+/// Recovers the data that a server has lost or found corrupt.
+///
+/// The server synchronises with a leader if the other servers have elected one. Otherwise it fetches the corrupt log
+/// entries from any voter. If neither works, it logs an error for the operator.
 struct Healing: Sendable {
-    /// What is to be done at the ``nextDeadline``.
+    /// The work that is due at ``nextDeadline``.
     enum Duty {
         case alert(String)
         case ask(for: [Zxid])
-        /// All entries are here.
+        /// All missing entries have arrived, so storage can repair the log.
         case repair(StorageStep)
     }
 
     static let alertGapMilliseconds: Int64 = 60_000
-    /// Others read whole logs for a question. If there is a leader, it is found before the first.
+    /// The delay before the first repair request. A request makes peers read whole logs, and an existing leader is
+    /// found within this time.
     private static let firstGapMilliseconds: Int64 = 500
     private static let longestGapMilliseconds: Int64 = 16_000
 
-    /// The command that gives up what is lost.
+    /// The shell command with which the operator accepts the loss of data.
     private var lastResort: String
-    /// What others may have entries for; none once that has been tried.
+    /// The corrupt ranges of the log that peers may be able to fill. The list is emptied after one repair attempt.
     private var holes: [LogHole] = []
     private var entries: [Zxid: [UInt8]] = [:]
     private var nextQuestion = Instant.distantFuture
@@ -51,7 +54,7 @@ struct Healing: Sendable {
         }
     }
 
-    /// This server is empty, and others have data.
+    /// Starts healing because the election has shown that other servers have data while this server is empty.
     mutating func foundHistory(_ member: inout Member) {
         member.updateLineage { [others = member.membership.otherVoters] in $0.mayHaveMet(others) }
         become(.blank, &member)
@@ -68,17 +71,17 @@ struct Healing: Sendable {
         if !aside.isEmpty { member.actions.log(.warning, "has moved its files to \(aside.joined(separator: " and "))") }
     }
 
-    /// With an epoch on its disk a server is no longer new.
+    /// Marks a previously empty server as intact, now that it has stored an epoch.
     mutating func savedEpoch(_ member: inout Member) {
         if member.soundness == .empty || member.elector.memory == .new { become(.whole, &member) }
     }
 
-    /// A leader that it had reached is gone, perhaps in the middle of a snapshot.
+    /// Postpones the alert after losing a leader that this server had reached, possibly in the middle of a snapshot.
     mutating func lostLeader(_ member: inout Member) {
         if member.isHealing { postponeAlert(member.options, now: member.now) }
     }
 
-    /// For a server without a leader.
+    /// Sends the repair requests and alerts that are due while the server has no leader.
     /// - Returns: whether storage has been asked to repair the log.
     mutating func tick(_ member: inout Member) -> Bool {
         switch member.isHealing ? tick(now: member.now) : nil {
@@ -107,7 +110,7 @@ struct Healing: Sendable {
 
     mutating func filledHoles(_ data: MemberData, _ tree: DataTree, _ member: inout Member) {
         defer { become(data.soundness, &member) }
-        // What was decided meanwhile was decided for a server without data.
+        // Discard any election result from during the repair, because it assumed that this server has no data.
         member.candidacy.dropDecision()
         if case .damaged(let error, _) = data.soundness {
             return member.actions.log(
@@ -142,14 +145,16 @@ struct Healing: Sendable {
 
     // MARK: The schedule of repair requests and alerts
 
-    /// Begins to wait for the others. The alert comes after the longest wait for a voter that is down.
+    /// Schedules the first repair request and the alert. The alert is due after the election's longest wait for a voter
+    /// that is down.
     mutating func begin(_ options: EnsembleOptions, _ soundness: Soundness, now: Instant) {
         postponeAlert(options, now: now)
         guard case .damaged(_, let holes) = soundness, !holes.isEmpty else { return }
         (self.holes, nextQuestion) = (holes, now.advanced(byMilliseconds: questionGap))
     }
 
-    /// The alert offers to give data up, so only the time since the last leader may count.
+    /// Restarts the alert's timer. The alert suggests giving up data, so only time without a leader may count towards
+    /// it.
     mutating func postponeAlert(_ options: EnsembleOptions, now: Instant) {
         nextAlert = now.advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.initMilliseconds / 10).advanced(byMilliseconds: options.syncMilliseconds)
@@ -170,7 +175,7 @@ struct Healing: Sendable {
         return wanted.isEmpty ? .repair(.fillHoles(holes, entries)) : .ask(for: wanted)
     }
 
-    /// Takes what is missing, and no more bytes than the holes have.
+    /// Keeps the received entries that are still missing, up to the total size of the holes.
     mutating func received(_ found: [RepairMessage.Entry], now: Instant) {
         var missing = Set(missing)
         var room = holes.reduce(0) { $0 + $1.byteCount } - entries.values.reduce(0) { $0 + $1.count }

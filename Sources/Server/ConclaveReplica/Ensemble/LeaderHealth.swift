@@ -2,21 +2,22 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 
-/// Decides when a leader, or a server that has just been elected, makes way because its disk or its processor is slow.
+/// Decides when a leader, or a server that has just been elected, steps down because its disk or its processor is slow.
 ///
-/// There is one rule: the server has been held up for its whole patience, and a quorum of the other voters reports that
+/// There is one rule: the server has been stalled for its whole timeout, and a quorum of the other voters reports that
 /// it does much better. Volumes and processors are often throttled on all servers at once. An election then gains
 /// nothing, and its syncs could cost every client its locks.
 ///
 /// The wait for the disk is counted in beats instead of being read from the clock, so that a pause of the whole process
 /// is not blamed on the disk.
 struct LeaderHealth: Sendable {
-    /// What holds the server up.
+    /// A stall of the server's disk or processor.
     struct Complaint: Sendable, CustomStringConvertible {
         enum Resource { case disk, processor }
 
         let resource: Resource
-        /// Reports that were asked for before this moment are no evidence: the others may have slowed down since.
+        /// When the stall was first seen. Peer reports requested earlier are ignored, because the peers may have slowed
+        /// down since.
         let since: Instant
         let milliseconds: Int64
 
@@ -36,11 +37,11 @@ struct LeaderHealth: Sendable {
 
     var processor = ProcessorShare()
     private(set) var lastBeat = Instant.start
-    /// The write that the recent beats have found waiting, which is identified by its start.
+    /// The disk write that recent beats have found pending, identified by its start time, and its stall so far.
     private var stall: (write: Instant, complaint: Complaint)?
 
-    /// - Parameter write: when the write began that holds the server up; `nil` if none does.
-    /// - Returns: what has held the server up since the previous beat or longer.
+    /// - Parameter write: the start time of the disk write that blocks the server; `nil` if there is none.
+    /// - Returns: the stalls that have lasted at least since the previous beat.
     mutating func beat(milliseconds: Int64, write: Instant?, now: Instant) -> [Complaint] {
         lastBeat = now
         let before = stall?.write == write ? stall?.complaint : nil
@@ -84,7 +85,7 @@ struct ProcessorShare: Sendable {
 
     /// A moving average over the last few samples.
     private(set) var waitPercent: Int64 = 0
-    /// The series of starved samples that reaches to the present.
+    /// The start of the current unbroken series of starved samples; `nil` if the latest sample was not starved.
     private var starved: (start: Instant, firstSample: Instant)?
     private var last: (at: Instant, waitedMilliseconds: Int64)?
 
@@ -100,7 +101,8 @@ struct ProcessorShare: Sendable {
         starved = percent < Self.starvedWaitPercent ? nil : starved ?? (before.at, now)
     }
 
-    /// A single wait does not count, however long it was, because the whole machine may have paused.
+    /// The current CPU starvation, if any. A single sample counts as zero duration, because the whole machine may have
+    /// paused.
     var starvation: LeaderHealth.Complaint? {
         guard let starved, let end = last?.at else { return nil }
         let milliseconds = end == starved.firstSample ? 0 : end.milliseconds(since: starved.start)

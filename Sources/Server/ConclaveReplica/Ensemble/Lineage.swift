@@ -3,21 +3,23 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Which history a server has, how much of it is certain, and what is to be kept of it when a leader's takes its place.
+/// Tracks a server's history id (cluster id), how far its history is known to be committed, and which data to preserve
+/// when a leader's history replaces it.
 struct Lineage: Sendable {
-    /// What the disk has been told; `nil` before that.
+    /// The record that was last read from or handed to storage; `nil` if there is none.
     private var saved: HistoryRecord?
     private var record = HistoryRecord(.unnamed, .ensemble, met: nil)
     private var committed = Zxid.zero
     private var noted = Zxid.zero
     private var nextNote = Instant.start
     private var random = SeededRandom(seed: 0)
-    /// The tree is known to be wrong.
+    /// Whether a digest mismatch has shown that the tree is corrupt.
     var isWrong = false
     private var parting: Parting?
-    /// The leader whose tree has last taken the place of all files. A wrong digest is its mistake from then on.
+    /// The leader whose snapshot last replaced all local files. Later digest mismatches under that leader are blamed on
+    /// it.
     private(set) var donor: ServerID?
-    /// As it was found at the start.
+    /// The lineage that recovery read from disk at startup.
     private var stored = StoredLineage()
 
     private(set) var alarm = RivalAlarm()
@@ -61,7 +63,7 @@ struct Lineage: Sendable {
         record.met = greeting.met
     }
 
-    /// The record, if the disk has another.
+    /// Returns the record if it has changed since it was last handed to storage.
     mutating func takeUnsaved() -> HistoryRecord? { exchange(&saved, with: record) == record ? nil : record }
 
     /// The record as ``joined(_:)`` will leave it; `nil` if the trail is not new.
@@ -76,21 +78,22 @@ struct Lineage: Sendable {
         set { record.claim = newValue }
     }
 
-    /// Takes over whom the election has met.
+    /// Copies from the election's greeting the list of servers that this server has been in contact with.
     mutating func greeted(with greeting: HistoryGreeting) { record.met = greeting.met }
 
-    /// Every server of a history remembers its ancestors, so that they outlast the server that began it.
+    /// Copies from a peer the ids of the histories that this history replaced, so that they are remembered even without
+    /// the server that began it.
     mutating func learnAncestors(from other: HistoryGreeting?) {
         guard let other, let id = other.id, id == claim.settledID, record.ancestors.isEmpty else { return }
         record.ancestors = other.ancestors
     }
 
-    /// - Parameter epoch: in which this server is the only voter; `nil` if there are others.
+    /// - Parameter epoch: the epoch in which this server is the only voter; `nil` if there are other voters.
     mutating func votes(aloneIn epoch: Int64?) {
         (record.company, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
     }
 
-    /// Makes it a history of its own.
+    /// Gives the history a new random id, which separates it from all other copies.
     mutating func rename(inEpoch epoch: Int64? = nil) {
         (record.claim, record.epoch) = (.settled(HistoryID(random: random.next())), epoch ?? record.epoch)
     }
@@ -115,7 +118,7 @@ struct Lineage: Sendable {
         alarm.callAtOnce(about: rival)
     }
 
-    /// - Returns: what to tell the operator, now and then.
+    /// Records a server with a different history id, and returns a rate-limited warning for the operator.
     mutating func met(_ rival: RivalAlarm.Rival, isInTheWay: Bool, own last: HistoryGreeting.LastWrite, now: Instant)
         -> ServerEvent?
     {
@@ -126,7 +129,8 @@ struct Lineage: Sendable {
         )
     }
 
-    /// For a server without a leader: what to tell the operator, now and then.
+    /// Returns a periodic error with advice for the operator while a history mismatch leaves this server without a
+    /// leader.
     mutating func alert(own last: HistoryGreeting.LastWrite, now: Instant) -> ServerEvent? {
         guard now >= alarm.nextCall else { return nil }
         alarm.called(now: now)
@@ -144,21 +148,21 @@ struct Lineage: Sendable {
         return ServerEvent(.error, "has no leader: \(sides). \(advice)", .cannotHeal)
     }
 
-    // MARK: What is certain
+    // MARK: The committed zxid
 
-    /// The server serves with everything up to here.
+    /// Records that the history is committed up to `zxid`.
     mutating func served(through zxid: Zxid) { if zxid.counter != 0 { committed = zxid } }
 
-    /// What the disk is to be told of that, if anything.
+    /// Returns the committed zxid to write to disk if it has changed, at most once a second or at shutdown.
     mutating func takeNote(isLast: Bool, now: Instant) -> Zxid? {
         guard committed != noted, isLast || now >= nextNote else { return nil }
         (noted, nextNote) = (committed, now.advanced(byMilliseconds: Self.noteGapMilliseconds))
         return committed
     }
 
-    // MARK: What is kept
+    // MARK: Preserving replaced data
 
-    /// - Returns: what to tell the operator.
+    /// Records which data to preserve, and returns the log event that says where they are kept.
     mutating func keep(_ found: Parting) -> ServerEvent {
         switch found {
         case .tail(let zxid):
@@ -173,7 +177,7 @@ struct Lineage: Sendable {
         }
     }
 
-    /// For the snapshot that is being installed.
+    /// The data that storage must preserve when it installs the leader's snapshot.
     var keeping: Keeping? {
         switch parting {
         case .tail(let zxid): .tail(behind: zxid)
@@ -182,9 +186,9 @@ struct Lineage: Sendable {
         }
     }
 
-    /// A leader's tree has taken the place of the history.
-    /// - Parameter knowsIDs: whether the leader does. If not, nothing tells which history this is now.
-    /// - Returns: whether that has mended something.
+    /// Records that a leader's snapshot has replaced the local history.
+    /// - Parameter knowsIDs: whether the leader supports history ids. If not, the id of the new history is unknown.
+    /// - Returns: whether this repaired a corrupt or diverged tree.
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
         defer { (parting, isWrong) = (nil, false) }
         guard keeping == .everything else { return isWrong }
@@ -193,8 +197,8 @@ struct Lineage: Sendable {
         return true
     }
 
-    /// The server serves with a quorum: its history is the ensemble's.
-    /// - Parameter trail: the leader's, if it knows of ids.
+    /// Records that the server serves with a quorum, so that its history is the ensemble's.
+    /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support history ids.
     mutating func joined(_ trail: EpochTrail?) {
         (parting, isWrong) = (nil, false)
         alarm.clear()

@@ -4,7 +4,7 @@ import ConclaveWire
 
 /// Feeds ``LeaderHealth`` with the state of the disk and the election.
 extension Member {
-    /// Since when a write waits for its sync. Epochs count only where the disk is watched as closely as everything else.
+    /// When the oldest unsynced write began. Writes of epoch files count only if the leader timeout is enabled.
     var diskWaitsSince: Instant? {
         guard options.leaderTimeoutMilliseconds > 0, let step = storage.writesSince else {
             return storage.backlog.waitsSince
@@ -31,13 +31,14 @@ extension Member {
             && othersDoBetter(than: .init(resource: .disk, since: .start, milliseconds: waited))
     }
 
-    /// When ``checkHealth(isDispensable:)`` is wanted.
+    /// When ``checkHealth(isDispensable:)`` is due next.
     var healthDeadline: Instant { server.role == .leader && blockingWrite == nil ? .distantFuture : nextHealthBeat }
 
-    /// Checks a server that leads or has been elected. If it has to make way, it is no candidate in the next election.
+    /// Checks the disk and processor of a server that leads or has been elected. If it must step down, it is not a
+    /// candidate in the next election.
     ///
     /// - Parameter isDispensable: `false` for a leader whose followers are too few to go on without it.
-    /// - Returns: the reason for making way.
+    /// - Returns: the reason to step down, if there is one.
     mutating func checkHealth(isDispensable: Bool = true) -> String? {
         guard now >= nextHealthBeat else { return nil }
         let complaints = health.beat(milliseconds: healthBeatMilliseconds, write: blockingWrite, now: now)
@@ -47,7 +48,8 @@ extension Member {
         }
         let roundTrip = elector.roundTripMilliseconds
         for complaint in complaints where isDispensable {
-            // A starved thread samples rarely, so it would notice the end of a whole patience too late.
+            // CPU starvation gets a limit two beats shorter, because a starved thread samples rarely and would notice
+            // the full timeout too late.
             let beats = Int64(EnsembleOptions.beatsPerTimeout - (complaint.resource == .disk ? 0 : 2))
             let limit = (beats + roundTrip / healthBeatMilliseconds) * healthBeatMilliseconds
             guard complaint.milliseconds >= limit, othersDoBetter(than: complaint) else { continue }
@@ -58,8 +60,9 @@ extension Member {
         return nil
     }
 
-    /// Followers that report no delays leave a serving leader all of `syncLimit`, because writes commit without its
-    /// disk. A candidate holds everything up, so it assumes that their disks are as fast as its own has been.
+    /// Whether a quorum of the other voters is much faster. If peers report no delays, a serving leader may stall for
+    /// all of `syncLimit`, because writes commit without its disk. A stalled candidate blocks the ensemble, so it
+    /// assumes that those peers' disks are as fast as its own used to be.
     private func othersDoBetter(than complaint: LeaderHealth.Complaint) -> Bool {
         LeaderHealth.othersDoBetter(
             than: complaint, elector,

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 
 extension MemberSettings {
-    /// Those of a server with these options.
+    /// Collects the settings that a server with these options reports to its peers.
     package init(_ ensemble: EnsembleOptions, _ server: ServerOptions) {
         self.init()
         tickMilliseconds = ensemble.tickMilliseconds

@@ -8,10 +8,10 @@ import ConclaveWire
 struct Membership: Sendable {
     private(set) var configuration: EnsembleConfiguration
     private(set) var pending: EnsembleConfiguration?
-    /// No configuration in force has listed this server yet. It must keep the list that a person has written: it could not start
-    /// from one without itself.
+    /// Whether no committed configuration has listed this server yet. It must then keep the operator's server list on
+    /// disk, because it could not restart from a list without itself.
     private(set) var isJoining: Bool
-    /// Whether a single voter runs standalone, which an ensemble must not shrink to.
+    /// Whether a single voter runs standalone. If so, a reconfiguration must leave at least two voters.
     let standaloneEnabled: Bool
     private let myID: ServerID
 
@@ -25,7 +25,7 @@ struct Membership: Sendable {
         (myID, isJoining) = (server, configuration.version == 0)
     }
 
-    /// Of both configurations.
+    /// The members of the current and the pending configuration.
     var members: [EnsembleMember] { configuration.members + (pending?.members ?? []) }
     var otherVoters: [ServerID] { (configuration.voters + (pending?.voters ?? [])).filter { $0 != myID } }
 
@@ -35,6 +35,6 @@ struct Membership: Sendable {
         if let version = pending?.version, version <= next.version { pending = nil }
     }
 
-    /// Notes the change that is under way; there is none if it is the configuration in force.
+    /// Records a proposed configuration. Passing the current configuration clears the pending one.
     mutating func expect(_ next: EnsembleConfiguration) { pending = next.version > configuration.version ? next : nil }
 }

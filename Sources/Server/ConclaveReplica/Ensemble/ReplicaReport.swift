@@ -9,14 +9,14 @@ package struct ReplicaReport: Sendable {
     package var leader: ServerID?
     package var configuration: EnsembleConfiguration
     package var options: EnsembleOptions
-    /// Of a leader.
+    /// The leader's status; `nil` unless this server leads.
     package var leading: LeaderReport?
-    /// Of a follower that serves observers: how many learn from it.
+    /// The number of up-to-date observers, if this server is a follower that serves observers.
     package var syncedObservers: Int?
     package var proposalSizes: ProposalSizes
 }
 
-/// The sizes of what a leader has proposed, in bytes; -1 before the first.
+/// The sizes of a leader's proposals in bytes; -1 before the first proposal.
 package struct ProposalSizes: Equatable, Sendable {
     package private(set) var last = -1
     package private(set) var minimum = -1

@@ -1,29 +1,29 @@
 import ConclaveCore
 import ConclaveWire
 
-/// When to tell the operator of servers of another history.
+/// Schedules the warnings and errors about servers that have a different history id (cluster id).
 struct RivalAlarm: Sendable {
     /// A server with another history.
     struct Rival: Sendable, CustomStringConvertible {
         let server: ServerID
         let id: HistoryID
-        /// `nil` if the server's release does not report it.
+        /// The server's last transaction; `nil` if its release does not report that.
         let lastWrite: HistoryGreeting.LastWrite?
 
         var description: String { "server \(server) has history \(id)" + (lastWrite.map { " (\($0))" } ?? "") }
     }
 
-    /// A voter of another history that was heard since this one last served.
+    /// A voter with a different history id that has been heard since this server last served.
     private(set) var rival: Rival?
-    /// When a server without a leader calls for a person.
+    /// When this server, if it still has no leader, next logs an error for the operator.
     private(set) var nextCall = Instant.distantFuture
     private var nextWarning = Instant.start
 
-    /// Servers that start together have found their leader by then.
+    /// The delay before the first error. Servers that start together find their leader within this time.
     private static let firstCallMilliseconds: Int64 = 5_000
 
-    /// - Parameter isInTheWay: it is a voter, and this server has no leader.
-    /// - Returns: whether it is time to say so.
+    /// - Parameter isInTheWay: whether the other server is a voter and this server has no leader.
+    /// - Returns: whether a warning is due.
     mutating func met(_ other: Rival, isInTheWay: Bool, now: Instant) -> Bool {
         if isInTheWay {
             if rival == nil { nextCall = now.advanced(byMilliseconds: Self.firstCallMilliseconds) }
@@ -38,6 +38,6 @@ struct RivalAlarm: Sendable {
 
     mutating func called(now: Instant) { nextCall = now.advanced(byMilliseconds: Healing.alertGapMilliseconds) }
 
-    /// The server serves with a quorum.
+    /// Cancels the alert, because this server now serves with a quorum.
     mutating func clear() { (rival, nextCall) = (nil, .distantFuture) }
 }

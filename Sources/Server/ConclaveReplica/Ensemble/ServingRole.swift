@@ -1,19 +1,19 @@
 /// What part a server plays for its clients at the moment.
 package enum ServingRole: Equatable, Sendable {
-    /// An ensemble of one: its own receipt commits.
+    /// The server has no ensemble. A write commits when the local disk has synced it.
     case standalone
-    /// Prepares everybody's writes; a quorum commits.
+    /// The server turns all clients' writes into transactions, which a quorum commits.
     case leader
     /// Sends writes to the leader and answers them when they come back committed.
     case follower
-    /// As a follower, without a vote.
+    /// The server works like a follower, but does not vote.
     case observer
-    /// Looking for a leader for long: clients that have asked for it read what was known last.
+    /// The server has had no leader for a while. Clients that allow read-only mode can read its last known state.
     case readOnly
     /// Looking for a leader, or catching up with one: clients are turned away.
     case none
 
-    /// Whether a quorum stands behind what clients are told.
+    /// Whether the server is part of a working quorum. A standalone server is its own quorum.
     package var hasQuorum: Bool {
         switch self {
         case .standalone, .leader, .follower, .observer: true
@@ -27,7 +27,7 @@ package enum ServingRole: Equatable, Sendable {
     /// Whether writes go to a leader elsewhere.
     var isLearning: Bool { self == .follower || self == .observer }
 
-    /// Whether what is said about a session has to wait: for the leader, or, at the leader, for the word of a quorum that it
-    /// still is one.
+    /// Whether replies about a session need confirmation. A learner asks its leader, and a leader checks with a quorum
+    /// that it still leads.
     var asksAboutSessions: Bool { isLearning || self == .leader }
 }

@@ -2,11 +2,11 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveTree
 
-/// Somebody who asks at the admin port, with the identities that the same proofs give at the client port.
+/// A caller on the admin port. Its credentials yield the same identities as on the client port.
 package struct AdminCaller: Sendable {
     package let address: String
     package private(set) var identities: [Identity]
-    /// Why the certificate that it has shown is none of them.
+    /// Why the caller's certificate was not accepted as an identity.
     package var doubt: String?
 
     /// - Parameter subject: the id of a verified certificate.
@@ -18,18 +18,18 @@ package struct AdminCaller: Sendable {
     }
 
     package var isSuper: Bool { has(.superUser) }
-    /// Whether it has shown more than its address.
+    /// Whether the caller has an identity besides its IP address.
     package var isSignedIn: Bool { identities.count > 1 }
 
     package func has(_ scheme: Scheme) -> Bool { identities.contains { $0.scheme == scheme.rawValue } }
 
-    /// Whether it has an identity that the server demands, or needs none.
+    /// Whether the caller has authenticated with a required scheme, or no scheme is required.
     package func isAdmitted(_ options: ServerOptions) -> Bool {
         options.access.admits(identities)
     }
 
-    /// Takes `digest USER:PASSWORD`, `sasl USER:PASSWORD`, `x509` or `ip`.
-    /// - Throws: why it is not accepted, for the log.
+    /// Authenticates an Authorization header: `digest USER:PASSWORD`, `sasl USER:PASSWORD`, `x509` or `ip`.
+    /// - Throws: the reason for the refusal, which is meant for the log.
     package mutating func prove(_ authorization: String, _ options: ServerOptions) throws(SecurityError) {
         let name = authorization.utf8.prefix { $0 != UInt8(ascii: " ") }
         let credential = Array(authorization.utf8.dropFirst(name.count + 1))
@@ -45,20 +45,20 @@ package struct AdminCaller: Sendable {
         case .sasl where hasName:
             let user = credential.prefix { $0 != UInt8(ascii: ":") }
             let (logins, name) = (options.access.logins, String(decoding: user, as: UTF8.self))
-            // Keyed hashes: how long the comparison takes tells nothing about the password.
+            // Compare keyed hashes, so that the duration of the comparison reveals nothing about the password.
             let hash = { (password: [UInt8]) in SHA2.hash256(options.access.secret + password) }
             let given = hash(Array(credential.dropFirst(user.count + 1)))
             guard logins.passwords(of: user).contains(where: { hash(Array(($0 ?? "").utf8)) == given && $0 != nil })
             else { throw SecurityError(logins.reasonToRefuse(name)) }
             identities += options.access.identities(.sasl, name)
-        // The header may be nothing but a secret.
+        // The error does not quote the header, which may consist of just a secret.
         default:
             throw SecurityError(
                 "its header Authorization is not SCHEME USER:PASSWORD, with a scheme that this server takes")
         }
     }
 
-    /// A line for the audit log about something that it has asked for.
+    /// Returns an audit entry for an operation that this caller has requested.
     package func auditEntry(_ operation: String, _ outcome: AuditEntry.Outcome, session: SessionID? = nil) -> AuditEntry
     {
         var entry = AuditEntry(operation, outcome)

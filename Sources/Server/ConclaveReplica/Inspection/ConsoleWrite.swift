@@ -1,10 +1,12 @@
 import ConclaveCore
 import ConclaveWire
 
-/// A write of the console. It is sent as a client would, in a session of its own: ACLs, quotas, the audit log and the leader all apply.
+/// Performs a write for the web console through a temporary client session, so that ACLs, quotas, auditing and
+/// forwarding to the leader all apply.
 package enum ConsoleWrite {
-    /// - Parameter session: one to take over, as its client would after a lost connection. It is closed like a new one.
-    /// - Returns: a connection without a socket.
+    /// - Parameter session: an existing session to take over, as a reconnecting client would. Like a new session, it is
+    ///   closed afterwards.
+    /// - Returns: the id of an internal connection that has no socket.
     package static func begin(
         _ request: ClientRequest?, in session: SessionID = .none, of caller: AdminCaller, at moment: Moment,
         _ replica: inout ReplicaMachine
@@ -23,7 +25,8 @@ package enum ConsoleWrite {
         return id
     }
 
-    /// - Returns: the outcome; `.unreachable` if it got no session, `.connectionLoss` if it is unknown, `nil` while it is under way.
+    /// Returns the write's outcome: `.unreachable` if no session was established, `.connectionLoss` if the outcome is
+    /// unknown, and `nil` while the write is in progress.
     package static func end(
         _ id: ConnectionID, abandoning: Bool, at moment: Moment, _ replica: inout ReplicaMachine
     ) -> ZooKeeperError.Code? {
@@ -35,12 +38,13 @@ package enum ConsoleWrite {
         defer { replica.handle(.closed, on: id, at: moment) }
         var decoder = FrameDecoder(maximumBytes: Limits.answer.value)
         replica.flush(id) { bytes, _ in decoder.append(bytes.span) }
-        // The machine has written the frames: they are whole, or missing.
+        // Ignoring decoding errors is safe, because the machine wrote these frames, so each is either valid or absent.
         guard (try? decoder.nextFrame()) != nil else { return .unreachable }
         guard let frame = try? decoder.nextFrame() else { return .connectionLoss }
         var reader = ByteReader(decoder.buffer, in: frame)
         guard let header = try? ReplyHeader(from: &reader) else { return .connectionLoss }
-        // A failed multi has no error in its header. No other reply begins as its list of failures does.
+        // A failed multi reports its error in the body instead of the header. No other reply's body parses as a list of
+        // failures.
         guard header.error == .ok, let results = try? reader.readMultiResults(), case .failed? = results.first else {
             return header.error
         }

@@ -3,10 +3,10 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// All that admin commands, console and metrics may read of a server.
+/// A read-only view of a server for admin commands, the console and metrics.
 ///
-/// It shares the machine's memory, and so does its tree. Drop both before the machine goes on, or the machine copies what it
-/// changes. It is not `Sendable`, so it cannot leave the loop.
+/// The view and its tree share copy-on-write storage with the machine. Release both before the machine handles another
+/// event, or it will copy whatever it changes. The view is not `Sendable`, so it cannot leave the event loop.
 package struct ServerInspector {
     /// Sessions by the moment at which they expire, sorted.
     package typealias Expiries = [(deadline: Instant, sessions: [SessionID])]
@@ -20,7 +20,7 @@ package struct ServerInspector {
     package var role: ServingRole { server.role }
     package var options: ServerOptions { server.options }
     package var tree: DataTree { server.tree }
-    /// A watcher is the raw value of a ``ConnectionID``.
+    /// The clients' watches. A watcher's id is the raw value of a ``ConnectionID``.
     package var watches: WatchTable { server.connections.watches }
     package var statistics: ServerStatistics { server.connections.statistics }
     package var metrics: ServerMetrics { server.metrics }
@@ -31,7 +31,7 @@ package struct ServerInspector {
         return (outstanding, server.sessions.local.count, server.handshake.throttle.dropChance)
     }
 
-    /// `nil` for a standalone server.
+    /// The server's status in its ensemble; `nil` for a standalone server.
     package var ensemble: ReplicaReport? {
         guard replica.phase != .alone else { return nil }
         let leading = replica.role.leading?.value
@@ -45,10 +45,10 @@ package struct ServerInspector {
 
     /// Since when the oldest write waits for its sync; `nil` if none does.
     package var diskWaitsSince: Instant? { replica.member.diskWaitsSince }
-    /// Whether its data are missing or corrupt, and have to come from other servers.
+    /// Whether the server's data are missing or corrupt, and must be fetched from other servers.
     package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.lineage.isWrong }
 
-    /// The servers that learn from this one.
+    /// The followers and observers that replicate from this server.
     package var learners: [LearnerReport] {
         (replica.role.leading?.value.hub ?? replica.role.learning?.value.relay)?.machine.learnerReports ?? []
     }
@@ -61,7 +61,7 @@ package struct ServerInspector {
             ? .lacksRoom : snapshots.isRunning || snapshots.isDue ? .underWay : .idle
     }
 
-    /// What may keep the server from serving: the short write that its disk is busy with, lost data, voters that are away.
+    /// Possible reasons why the server does not serve: a pending disk write, lost data, and unreachable voters.
     package var obstacles: (writeSince: Instant?, isHealing: Bool, absentVoters: [ServerID]) {
         (replica.member.storage.writesSince, needsData, replica.member.elector.machine.absentVoters)
     }
@@ -86,14 +86,14 @@ package struct ServerInspector {
             ofLocal: sessions.makesLocalSessions ? sessions.local.expiry : nil)
     }
 
-    /// At most `limit` sessions, in no order. For display only: which ones they are depends on hashes.
+    /// Returns up to `limit` sessions in hash order. The selection is arbitrary, so use it only for display.
     package func sessions(limit: Int) -> [SessionID] {
         let global = tree.sessions
         let local = server.sessions.local.count == 0 ? [] : connectedSessions(limit: limit).filter { global[$0] == nil }
         return local + global.keys.prefix(limit - local.count)
     }
 
-    /// The same for those that are connected to this server.
+    /// Returns up to `limit` of the sessions that are connected to this server, in no particular order.
     package func connectedSessions(limit: Int) -> [SessionID] { Array(server.connections.sessions.prefix(limit)) }
 
     /// Some of the paths that a session watches at this server, in no order.
@@ -102,7 +102,7 @@ package struct ServerInspector {
         return watches.watchedPaths(of: server.connections[slot].id.rawValue, limit: limit)
     }
 
-    /// `nil` if there is no such session.
+    /// Describes a session; `nil` if it does not exist.
     package func report(of session: SessionID) -> SessionReport? {
         let here = server.connections.slot(of: session).map { server.connections[$0] }
         guard let timeout = tree.sessions[session] ?? here?.sessionTimeoutMilliseconds else { return nil }
@@ -120,14 +120,14 @@ package struct ServerInspector {
 @available(*, unavailable)
 extension ServerInspector: Sendable {}
 
-/// When sessions expire. They are sorted only when asked for, which may be off the loop.
+/// The sessions' expiry times. They are sorted only on access, which can happen outside the event loop.
 package struct SessionDeadlines: Sendable {
     fileprivate let open: [SessionID]
     fileprivate let ofGlobal: SessionExpiry
     fileprivate let ofLocal: SessionExpiry?
 
     package var global: ServerInspector.Expiries { Self.group(open.sorted(), by: ofGlobal) }
-    /// `nil` on a server that makes no local sessions.
+    /// The expiry times of local sessions; `nil` if the server creates none.
     package var local: ServerInspector.Expiries? { ofLocal.map { Self.group($0.sessions, by: $0) } }
 
     private static func group(_ sessions: [SessionID], by expiry: SessionExpiry) -> ServerInspector.Expiries {
@@ -136,18 +136,18 @@ package struct SessionDeadlines: Sendable {
     }
 }
 
-/// What operators may ask about one connection.
+/// The status of one client connection, for monitoring.
 package struct ConnectionReport: Sendable {
     package let id: ConnectionID
-    /// Address and port.
+    /// The client's address and port.
     package let peer: String
-    /// `nil` before a session exists.
+    /// The connection's session; `nil` before it has one.
     package let session: SessionID?
     package let sessionTimeoutMilliseconds: Int32
     package let established: WallTime
     package let outstanding: Int
     package let statistics: ConnectionStatistics
-    /// Which readiness the connection waits for: 1 to read, 4 to write.
+    /// The socket events that the connection waits for, as a bit mask: 1 for reading, 4 for writing.
     package let interest: Int
     package let isEncrypted: Bool
 }
@@ -155,12 +155,12 @@ package struct ConnectionReport: Sendable {
 /// What the console is told about a session.
 package struct SessionReport: Sendable {
     package let timeoutMilliseconds: Int32
-    /// `nil` if it is not connected to this server.
+    /// The session's connection; `nil` if the session is not connected to this server.
     package let connection:
         (peer: String, since: WallTime, statistics: ConnectionStatistics, identities: [Identity], watches: Int)?
 }
 
-/// What drivers and the simulator's judges may read.
+/// Read-only state for the drivers and for the simulator's invariant checks.
 extension ReplicaMachine {
     package var inspector: ServerInspector { ServerInspector(replica: self) }
 
@@ -172,7 +172,7 @@ extension ReplicaMachine {
     package var currentEpoch: Int64 { member.log.currentEpoch }
     /// Who leads, as far as this server knows.
     package var leaderID: ServerID? { phase == .leading ? options.myID : role.learning?.value.machine.leader }
-    /// `nil` until a quorum has agreed on one.
+    /// The history id (cluster id); `nil` until a quorum has agreed on one.
     package var historyID: HistoryID? { member.lineage.claim.settledID }
     package var isHealing: Bool { member.isHealing }
 
@@ -181,13 +181,13 @@ extension ReplicaMachine {
     package var listedMembers: [EnsembleMember] { member.membership.members }
     package var isJoining: Bool { member.membership.isJoining }
 
-    /// What was applied when the server last began to serve clients, and when it last stopped.
+    /// The last applied zxid when the server last began to serve clients, and when it last stopped.
     package var served: (from: Zxid, through: Zxid) { member.server.served }
     /// All work for clients so far, as a ``TurnBudget`` estimates it.
     package var workNanoseconds: Int { member.server.connections.budget.total }
-    /// What the transactions take in memory that wait for the disk.
+    /// The memory that unsynced transactions use.
     package var backlogBytes: Int { member.storage.backlog.bytes }
-    /// What is decided about the history and not yet requested of storage.
+    /// The number of storage steps that are queued and not yet dispatched.
     package var waitingStepCount: Int {
         // The getter is mutating only so that a debug build does not copy the whole machine after every event.
         mutating get { member.storage.waitingCount }
@@ -197,7 +197,7 @@ extension ReplicaMachine {
 }
 
 extension ReplicaReport {
-    /// As `mntr` calls it; `nil` while the server has no leader.
+    /// The role's name in the output of `mntr`; `nil` while the server has no leader.
     package var activity: String? {
         switch phase {
         case .alone, .settling, .looking, .stopped: nil

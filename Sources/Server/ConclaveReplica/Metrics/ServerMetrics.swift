@@ -1,22 +1,25 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// What a server has counted since its start. No decision depends on it, and nothing sets it back.
+/// A server's counters and histograms since its start. They affect no decision, and are never reset.
 package struct ServerMetrics: Sendable {
-    /// How many digests are kept, and the distance of their zxids: as in Apache's server, so that both can be compared.
+    /// The number of recorded digests, and the zxid interval between them. Both match Apache ZooKeeper, so that digests
+    /// can be compared.
     static let digestLimit = 1_024
     static let digestDistance: Int64 = 128
 
-    /// From a request to its answer.
+    /// The latency of reads and writes, from request to reply.
     package internal(set) var reads = Histogram()
     package internal(set) var updates = Histogram()
-    /// From the time in a transaction: to its arrival at a learner, and to its quorum at the leader.
+    /// The latency from a transaction's timestamp to its arrival at a learner (`arrivals`), and to its commit at the
+    /// leader (`quorums`).
     package private(set) var arrivals = Histogram()
     package private(set) var quorums = Histogram()
     package private(set) var elections = Histogram()
     package private(set) var followerSyncs = Histogram()
     package private(set) var observerSyncs = Histogram()
-    /// From the start or the end of a role to serving with a quorum; and those after which this server led.
+    /// The time from startup or the loss of a role until the server serves with a quorum. `leaderOutages` has only the
+    /// outages after which it led.
     package private(set) var outages = Histogram()
     package private(set) var leaderOutages = Histogram()
 
@@ -39,7 +42,7 @@ package struct ServerMetrics: Sendable {
     // MARK: Transactions
 
     mutating func arrived(_ header: TransactionHeader, as role: ServingRole, at wall: WallTime) {
-        // Who catches up is sent old ones.
+        // Record only while serving, because a learner that is catching up receives old transactions.
         if role.isLearning { arrivals.record(fromMilliseconds: header.timeMilliseconds, to: wall) }
     }
 
@@ -71,7 +74,7 @@ package struct ServerMetrics: Sendable {
         (lookingSince, electedAt) = (nil, now)
     }
 
-    /// With a quorum.
+    /// Records the durations of the catch-up and the outage when the server begins to serve with a quorum.
     mutating func beganServing(as role: ServingRole, now: Instant) {
         if role == .follower { followerSyncs.record(from: electedAt, to: now) }
         if role == .observer { observerSyncs.record(from: electedAt, to: now) }
@@ -97,7 +100,8 @@ extension Histogram {
         record(end > start ? (end.nanoseconds &- start.nanoseconds) / 1_000 : 0)
     }
 
-    /// By the times of day of two machines, which may say anything.
+    /// Records the difference between two machines' wall clocks, which can be negative or huge and is therefore
+    /// clamped.
     mutating func record(fromMilliseconds start: Int64, to end: WallTime) {
         record(milliseconds: end.milliseconds &- start)
     }

@@ -2,36 +2,37 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// The tree, and the transactions on their way into it, each with whoever waits for it.
+/// The tree, and the transactions that are not yet applied to it, each with the client request that waits for it.
 ///
 /// ```
 /// propose ─▶ prepared ─ nextProposal ─▶ with the log and the quorum ─ commit ─▶ tree
 ///                           enqueue ─▶
 /// ```
 struct CommitPipeline: Sendable {
-    /// Who waits.
+    /// The request that waits for a position in the pipeline.
     enum Waiter: Sendable {
-        /// Or a client whose write this server has forwarded.
+        /// No request waits in the pipeline. A local client may still wait in ``RequestForwarder`` if its write was
+        /// forwarded.
         case nobody
         case write(PendingWrite)
         /// A connect request whose session is being created.
         case handshake(ConnectionID)
-        /// Has no transaction: it is answered when everything before it has been applied.
+        /// A sync, which has no transaction. It is answered when all earlier transactions have been applied.
         case sync(Request, NodePath)
     }
 
     private(set) var tree: DataTree
-    /// Of the transaction that was applied last.
+    /// The watch events and stats that the last applied transaction produced.
     private(set) var effects = TreeEffects()
     private(set) var preparer: Preparer
-    /// No other server has begun to lead before this moment: syncs that came later wait.
+    /// The end of the leader's lease. Syncs that arrived later wait until it is extended.
     var leadsThrough = Instant.distantFuture
-    /// When containers and TTL nodes are looked at next.
+    /// When to check next for expired container and TTL nodes.
     private(set) var nextCleanUp = Instant.distantFuture
-    /// Of the waiting writes of this server's own clients.
+    /// The total size of the pending writes from this server's own clients.
     private(set) var requestBytes = 0
     private var waiters = RingBuffer<(zxid: Zxid, waiter: Waiter)>()
-    /// Encoded and not applied; the first `handedOut` of them are with the log.
+    /// The encoded transactions that are not applied yet. The first `handedOut` of them have been passed to the log.
     private var transactions = RingBuffer<Proposal>()
     private var handedOut = 0
 
@@ -40,11 +41,11 @@ struct CommitPipeline: Sendable {
         preparer = Preparer(on: tree, options, wall: wall)
     }
 
-    /// Transactions and syncs in flight.
+    /// The number of transactions and syncs in flight.
     var count: Int { waiters.count }
     var hasProposals: Bool { handedOut < transactions.count || preparer.hasUnsealed }
 
-    /// The timeout of a session that is in the tree, or on its way there.
+    /// Returns the timeout of a session that exists or whose creation is in flight.
     mutating func timeoutMilliseconds(of session: SessionID) -> Int32? {
         if let timeout = tree.sessions[session] { return timeout }
         preparer.seal(into: &transactions)
@@ -54,7 +55,8 @@ struct CommitPipeline: Sendable {
         return nil
     }
 
-    /// The last transaction of a session that is not applied yet. That of a local session may be its upgrade.
+    /// Returns the zxid of a session's last unapplied transaction. For a local session, that may be its upgrade to a
+    /// global one.
     mutating func lastWriteInFlight(of session: SessionID) -> Zxid? {
         preparer.seal(into: &transactions)
         let index = (0..<transactions.count).last { transactions[$0].header.session == session }
@@ -65,10 +67,10 @@ struct CommitPipeline: Sendable {
 
     mutating func setEnsemble(_ view: EnsembleView) { preparer.setEnsemble(view) }
 
-    // MARK: In
+    // MARK: Adding transactions
 
-    /// Makes a transaction of a client's write.
-    /// - Returns: the sizes, if it is refused because it would be too long.
+    /// Turns a local client's write into a transaction.
+    /// - Returns: the size and the limit, if the write is refused because its transaction would be too large.
     @inline(__always)
     mutating func propose(_ request: Request, _ body: ByteReader, _ identities: [Identity]) -> SizeRefusal? {
         let outcome = preparer.prepare(
@@ -81,7 +83,7 @@ struct CommitPipeline: Sendable {
         return outcome.oversize
     }
 
-    /// The same for one that a learner has forwarded.
+    /// Turns a write that a learner has forwarded into a transaction.
     mutating func propose(_ request: ForwardedRequest, _ identities: [Identity]) -> SizeRefusal? {
         defer { prepared(for: .nobody) }
         let body = request.body.reader
@@ -103,7 +105,7 @@ struct CommitPipeline: Sendable {
         _ = propose(ForwardedRequest(session: session, cxid: cxid, operation: .closeSession, body: []), [])
     }
 
-    /// Removes the containers and TTL nodes whose time is over.
+    /// Proposes the deletion of expired container and TTL nodes, if the periodic check is due.
     mutating func deleteExpiredNodes(_ options: ServerOptions, now: Instant) {
         guard now >= nextCleanUp else { return }
         nextCleanUp = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
@@ -135,7 +137,7 @@ struct CommitPipeline: Sendable {
         handedOut += 1
     }
 
-    // MARK: Out
+    // MARK: Logging and applying transactions
 
     /// The next transaction to be logged, if there is one and its size is admitted.
     @inline(__always)
@@ -150,10 +152,10 @@ struct CommitPipeline: Sendable {
         return proposal
     }
 
-    /// Whether the turn of the first waiter has come.
+    /// Whether the first waiter can be completed now.
     ///
-    /// A sync also waits until this server is known to have led when it came. The commit of a later transaction shows that too, so
-    /// a sync never holds a write back.
+    /// A sync also needs proof that this server led when the sync arrived. The commit of a later transaction is such a
+    /// proof, so a sync never delays a write.
     func isDue(committed: Zxid) -> Bool {
         guard !waiters.isEmpty else { return false }
         guard waiters[0].zxid == committed, case .sync(let request, _) = waiters[0].waiter else {
@@ -162,7 +164,7 @@ struct CommitPipeline: Sendable {
         return request.received <= leadsThrough
     }
 
-    /// Takes out the first waiter, which ``isDue(committed:)``.
+    /// Removes the first waiter. Call it only if ``isDue(committed:)`` is true.
     @inline(__always)
     mutating func takeWaiter() -> Waiter {
         guard let first = waiters.popFirst() else { preconditionFailure("nothing is in flight") }
@@ -170,7 +172,7 @@ struct CommitPipeline: Sendable {
         return first.waiter
     }
 
-    /// Takes out the transaction of that waiter, which is no sync.
+    /// Removes the transaction of the waiter that was just taken, which must not be a sync.
     @inline(__always)
     mutating func takeTransaction() -> Proposal {
         guard handedOut > 0, let proposal = transactions.popFirst() else {
@@ -180,7 +182,7 @@ struct CommitPipeline: Sendable {
         return proposal
     }
 
-    /// Applies it, and fills ``effects`` with what is asked for.
+    /// Applies a transaction to the tree, and records its watch events and stats in ``effects`` if requested.
     mutating func apply(_ proposal: Proposal, recordsEvents: Bool, recordsStats: Bool) {
         effects.removeAll()
         (effects.isRecording, effects.recordsPartStats) = (recordsEvents, recordsStats)
@@ -190,7 +192,7 @@ struct CommitPipeline: Sendable {
 
     // MARK: Between roles
 
-    /// Drops what nobody has been given: it will never be committed.
+    /// Drops the transactions that were never handed to the log, and so can never be committed.
     mutating func dropUnlogged() {
         preparer.seal(into: &transactions)
         if handedOut < transactions.count { drop(after: Zxid(rawValue: transactions[handedOut].zxid.rawValue - 1)) }
@@ -205,13 +207,14 @@ struct CommitPipeline: Sendable {
         handedOut = min(handedOut, transactions.count)
     }
 
-    /// Prepares from the tree as it is now.
+    /// Resets the preparer, so that new transactions build on the current tree.
     mutating func restart(_ options: ServerOptions, now: Instant) {
         nextCleanUp = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
         dropUnlogged()
         preparer = Preparer(on: tree, options, wall: preparer.wall)
     }
 
-    /// For what is no transaction: snapshots in and out, the begin of an epoch.
+    /// Gives access to the tree for work other than transactions, such as loading or writing a snapshot, or starting an
+    /// epoch.
     mutating func withTree<Result>(_ body: (inout DataTree) -> Result) -> Result { body(&tree) }
 }

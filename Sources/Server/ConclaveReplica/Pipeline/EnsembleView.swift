@@ -1,13 +1,13 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// What a leader's preparer knows of the ensemble, to judge changes of it.
+/// The state of the ensemble against which a leader validates reconfiguration requests.
 ///
 /// Source: QuorumProtocol.md, section 11.
 struct EnsembleView: Sendable {
-    /// In force.
+    /// The committed configuration.
     var configuration: EnsembleConfiguration
-    /// The newest one known; another than ``configuration`` while a change is under way.
+    /// The newest known configuration, which differs from ``configuration`` during a reconfiguration.
     var lastSeen: EnsembleConfiguration
     /// Voters that are connected and up to date, this server among them.
     var synced: [ServerID]

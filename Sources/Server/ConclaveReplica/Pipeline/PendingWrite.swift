@@ -2,17 +2,18 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// A client's write that waits for its transaction. In every role the reply is made from that transaction, once it is applied.
+/// A client's write that waits for its transaction. In every role the reply is made from that transaction, once it is
+/// applied.
 struct PendingWrite: Sendable {
     let request: Request
-    /// Of the request's body.
+    /// The size of the request's body.
     let bytes: Int
     /// Set if the transaction would have been too long.
     var oversize: SizeRefusal?
-    /// Which parts of a multi are creates that ask for a stat, in order: the transaction does not tell.
+    /// The indices of the creates in a multi whose replies include a stat. The transaction does not record this.
     var createsWithStat: [Int]?
 
-    /// - Parameter stats: of the changed nodes, each directly after its change.
+    /// - Parameter stats: the stat of each changed node directly after its change.
     func reply(with proposal: Proposal, stats: [Stat?], _ connections: inout ConnectionTable) {
         switch proposal.operation {
         case .setData, .setACL:
@@ -37,7 +38,8 @@ struct PendingWrite: Sendable {
         var (index, withStat) = (0, (createsWithStat ?? [])[...])
         proposal.forEachRecord { record, _ in
             defer { index += 1 }
-            // Nothing was applied. A leader may have left what it had prepared before it found the error.
+            // Without stats the multi has failed. Its transaction may still contain the operations that the leader
+            // prepared before the error.
             guard !stats.isEmpty else {
                 return output.writeMultiFailure(record.operation == .error ? .init(rawValue: record.number) : .ok)
             }
@@ -58,12 +60,12 @@ struct PendingWrite: Sendable {
     }
 }
 
-/// What is found out about a write by reading it, without a tree.
+/// The facts about a write request that can be found by parsing it, without consulting the tree.
 struct WriteOutline {
     private(set) var parts = 0
     /// See ``PendingWrite/createsWithStat``.
     private(set) var createsWithStat: [Int]?
-    /// The first part that creates an ephemeral node.
+    /// The index of the first operation that creates an ephemeral node.
     private(set) var firstEphemeral: Int?
 
     /// `nil` if the write is malformed.

@@ -3,13 +3,13 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Turns requests into transactions: checks them against the tree and the changes in flight, and encodes what the tree will be.
+/// Validates write requests against the tree and the changes in flight, and encodes them as transactions.
 ///
-/// Paths and values go from the request's bytes straight into the transaction's. A transaction that leaves here can be applied by
-/// every replica without looking at anything again. The order of the checks fixes which code is answered when several apply
+/// Paths and values are copied straight from the request's bytes into the transaction. Every replica can apply the
+/// result without further checks. The order of the checks determines the error code when several errors apply
 /// (ClientProtocol.md, section 7).
 struct Preparer: Sendable {
-    /// What the reply needs and the transaction does not tell; see ``PendingWrite``.
+    /// The facts that the reply needs and the transaction does not contain; see ``PendingWrite``.
     struct Outcome {
         var oversize: SizeRefusal?
         var createsWithStat: [Int]?
@@ -17,23 +17,24 @@ struct Preparer: Sendable {
 
     private typealias Node = PendingChanges.Node
 
-    /// More than there is around the path, data and ACL of any change: types, lengths, versions, a sequence number.
+    /// An upper bound on the bytes of a change besides its path, data and ACL: types, lengths, versions and a sequence
+    /// number.
     private static let partOverheadBytes = 48
     private static let configurationPath: NodePath = "/zookeeper/config"
     private static let builtIn: [NodePath] = [.root, "/zookeeper", "/zookeeper/quota", configurationPath]
 
-    /// The time of day that transactions get.
+    /// The wall-clock time with which new transactions are stamped.
     var wall: WallTime
     private let options: ServerOptions
     private let schemes: [Scheme]
     private var pending: PendingChanges
     private var encoder = ProposalEncoder()
-    /// Kept for its memory.
+    /// The buffer for the paths of sequential nodes, which is reused to avoid allocations.
     private var sequentialPath = ByteWriter()
     private var closingSessions: Set<SessionID> = []
-    /// Of a leader.
+    /// The ensemble's state for validating reconfigurations. Only a leader has it.
     private var ensemble: EnsembleView?
-    /// Of the transaction that is being made, or was made last; and what that takes so far.
+    /// The header of the current or latest transaction. `byteCount` is that transaction's estimated size so far.
     private var header: TransactionHeader
     private var byteCount = 0
 
@@ -62,13 +63,13 @@ struct Preparer: Sendable {
 
     mutating func setEnsemble(_ view: EnsembleView) {
         let made = exchange(&ensemble, with: view)?.lastSeen
-        // A change that has been made may still wait to be proposed.
+        // Keep a newer configuration that was prepared here, because its transaction may not have been proposed yet.
         if let made, made.version > view.lastSeen.version { ensemble?.lastSeen = made }
     }
 
-    // MARK: One transaction each
+    // MARK: Whole transactions
 
-    /// Makes a transaction of a client's write: an error if it is refused or malformed.
+    /// Turns a client's write into a transaction. A refused or malformed write becomes an error transaction.
     mutating func prepare(
         _ operation: OperationCode, _ body: ByteReader, session: SessionID, cxid: Int32, _ identities: [Identity],
         _ tree: DataTree
@@ -80,7 +81,7 @@ struct Preparer: Sendable {
             case .multi: outcome.createsWithStat = try prepareMulti(body, identities, tree)
             case .closeSession: close(session, tree)
             case .reconfig: try reconfigure(body, identities, tree)
-            // Only servers send it; the reference answers so whatever the body says.
+            // Only servers may issue deleteContainer. Apache ZooKeeper gives clients this error regardless of the body.
             case .deleteContainer: throw Refusal(.badArguments)
             default:
                 var rest = body
@@ -108,15 +109,15 @@ struct Preparer: Sendable {
         finish(.createSession(timeoutMilliseconds: timeoutMilliseconds))
     }
 
-    /// From here on the session's requests are refused.
+    /// Prepares the close of a session and the deletion of its ephemeral nodes. Its later requests are refused.
     private mutating func close(_ session: SessionID, _ tree: DataTree) {
         let paths = pending.ephemerals(of: session, in: tree)
         for path in paths { remove(path, tree) }
         closingSessions.insert(session)
         let listed = paths.reduce(byteCount + TransactionCodec.digestBytes) { $0 + 4 + $1.utf8.count }
         guard listed > options.sizes.transactionBytes else { return finish(.closeSession(paths: paths)) }
-        // Every server knows which nodes a session owns. Without the list there can be no digest: Apache's would read that as
-        // the list.
+        // The list of ephemeral paths is too long, so omit it; every server knows which nodes a session owns. The
+        // digest must then be omitted too, because an Apache server would parse it as the list.
         encoder.append(Transaction(header: header, change: .closeSession(paths: nil)))
     }
 
@@ -134,7 +135,8 @@ struct Preparer: Sendable {
         return true
     }
 
-    /// All or nothing: every part sees those before it; the first that fails takes all of them back.
+    /// Prepares a multi atomically. Each operation sees the effects of earlier ones, and the first failure rolls them
+    /// all back.
     private mutating func prepareMulti(_ body: ByteReader, _ identities: [Identity], _ tree: DataTree) throws(Refusal)
         -> [Int]?
     {
@@ -144,7 +146,7 @@ struct Preparer: Sendable {
         encoder.begin(header, parts: outline.parts)
         pending.beginMulti()
         var (done, failure) = (0, Refusal?.none)
-        // The outline has read the same bytes.
+        // Decoding cannot fail, because `WriteOutline` has already parsed the same bytes.
         try? WriteRequest.forEach(in: .multi, body) { part in
             guard failure == nil else { return }
             do throws(Refusal) {
@@ -186,14 +188,14 @@ struct Preparer: Sendable {
         (node.stat.version, node.stat.mzxid, node.stat.mtime) = (-1, header.zxid, header.timeMilliseconds)
         pending.setData(text.span, of: &node, at: path.utf8.span)
         pending.record(node, at: place, by: header.zxid)
-        // Nobody may change it a second time before this one is committed.
+        // Record the new configuration, so that further reconfigurations are refused until this one is committed.
         ensemble?.lastSeen = changed
         finish(.reconfigure(path: path, data: text, version: -1))
     }
 
-    // MARK: One change each
+    // MARK: Single operations
 
-    /// Nothing has changed if it throws.
+    /// Validates one operation and adds it to the current transaction. If it throws, no node has changed.
     private mutating func add(
         _ write: WriteRequest, _ bytes: Span<UInt8>, _ identities: [Identity], _ tree: DataTree
     ) throws(Refusal) {
@@ -304,7 +306,7 @@ struct Preparer: Sendable {
 
     private mutating func remove(_ path: NodePath, _ tree: DataTree) {
         let bytes = path.utf8.span
-        // A node of the tree has a parent.
+        // The path belongs to an existing node, so finding its parent cannot fail.
         let parent = pending.place(of: bytes.extracting(first: (try? parentLength(of: bytes)) ?? 1), in: tree)
         remove(pending.place(of: bytes, in: tree), from: parent)
     }
@@ -322,7 +324,8 @@ struct Preparer: Sendable {
     private var digest: TreeDigest? { options.digestEnabled ? TreeDigest(value: pending.digest) : nil }
 
     private mutating func begin(_ session: SessionID, cxid: Int32) {
-        // A standalone server has one epoch; its counter carries into the next rather than stopping (ZOOKEEPER-1277).
+        // A standalone server holds no elections, so its counter rolls over into the next epoch instead of stopping
+        // (ZOOKEEPER-1277).
         let zxid = lastZxid.successor ?? Zxid(epoch: lastZxid.epoch &+ 1, counter: 1)
         header = TransactionHeader(session: session, cxid: cxid, zxid: zxid, timeMilliseconds: wall.milliseconds)
         byteCount = TransactionCodec.headerBytes + TransactionCodec.digestBytes
@@ -332,8 +335,8 @@ struct Preparer: Sendable {
         encoder.append(Transaction(header: header, change: change, digest: digest))
     }
 
-    /// Takes room in the transaction. It can be longer than its request by the identities that stand for `auth` in an ACL, once for
-    /// each node.
+    /// Counts bytes against the transaction's size limit. A transaction can be larger than its request, because `auth`
+    /// in each ACL expands to the client's identities.
     private mutating func take(_ bytes: Int) throws(Refusal) {
         byteCount += bytes + Self.partOverheadBytes
         if byteCount > options.sizes.transactionBytes { throw Refusal(.badArguments) }
@@ -379,7 +382,8 @@ struct Preparer: Sendable {
         return version == -2 ? 0 : version &+ 1
     }
 
-    /// The parent as the reference finds it: everything before the last slash, valid or not.
+    /// Returns the length of the parent's path. As in Apache ZooKeeper, that is everything before the last slash, even
+    /// in an invalid path.
     private func parentLength(of path: Span<UInt8>) throws(Refusal) -> Int {
         var slash = -1
         for index in path.indices {
@@ -390,20 +394,20 @@ struct Preparer: Sendable {
         return max(slash, 1)
     }
 
-    /// Checks flags and time to live. The operation selects the record, the flags the kind of node.
+    /// Validates a create's flags and TTL, and returns the operation code to store in the transaction.
     private func storedOperation(of create: WriteRequest) throws(Refusal) -> OperationCode {
         guard (0...6).contains(create.flags) else { throw Refusal(.badArguments) }
         let hasTimeToLive = create.flags >= 5
         if hasTimeToLive, !options.extendedTypes { throw Refusal(.unimplemented) }
-        // Modes and operations with a time to live belong together: the reference takes some mixtures, and a transaction of
-        // one of them ends its server.
+        // TTL flags and the createTTL operation must be used together. Apache ZooKeeper accepts some mismatches, one of
+        // which yields a transaction that stops its server.
         guard hasTimeToLive == (create.operation == .createTTL),
             !hasTimeToLive || (1...NodeOwner.maximumTimeToLiveMilliseconds).contains(create.timeToLiveMilliseconds)
         else { throw Refusal(.badArguments) }
         return create.flags == 4 ? .createContainer : create.operation
     }
 
-    /// Replaces the writer's bytes by the path with `%010d` of a signed 32-bit number after it.
+    /// Fills the writer with the path followed by the signed sequence number, formatted as `%010d`.
     private static func write(_ path: Span<UInt8>, sequence number: Int32, to writer: inout ByteWriter) {
         writer.truncate(to: 0)
         writer.writeSpan(path)
@@ -417,7 +421,7 @@ struct Preparer: Sendable {
 }
 
 extension [ACL] {
-    /// What the ACL takes in a transaction.
+    /// The encoded size of the ACL in a transaction.
     fileprivate var storedBytes: Int {
         self == .open ? 31 : reduce(4) { $0 + 12 + $1.identity.scheme.utf8.count + $1.identity.id.utf8.count }
     }

@@ -1,13 +1,13 @@
 import ConclaveCore
 import ConclaveWire
 
-/// What a learner asks of its leader; a leader's own clients have it ask itself about their sessions.
+/// A request from a learner to its leader. A leader also uses it internally to revalidate its own clients' sessions.
 package enum LeaderCall: Equatable, Sendable {
     case request(ForwardedRequest, [Identity])
-    /// Does the session live, and may it be served here from now on?
+    /// Asks whether the session is alive and may be served by this server.
     case revalidate(SessionID, timeoutMilliseconds: Int32, isPing: Bool = false)
 
-    /// To be kept: see ``SharedBytes/detached``.
+    /// A copy that does not retain the receive buffer, for a call that is queued; see ``SharedBytes/detached``.
     var detached: LeaderCall {
         guard case .request(var request, let identities) = self else { return self }
         request.body = request.body.detached
@@ -15,22 +15,24 @@ package enum LeaderCall: Equatable, Sendable {
     }
 }
 
-/// What this server has asked its leader, and who waits for each answer.
+/// Tracks the requests that this server has forwarded to its leader, and who waits for each reply.
 ///
-/// A follower also asks for the clients of observers that hang on it, and the leader takes all of them for this server's own. So it
-/// is here that a session belongs to one observer, or to this server. A client that goes elsewhere must not find that what it sent
-/// before, and has given up, is still done.
+/// A follower also forwards for the observers that it serves, and the leader attributes all their sessions to the
+/// follower. So this type records which observer owns each session. After a client has moved, writes from its old
+/// connection must not be executed.
 ///
 /// Source: QuorumProtocol.md, sections 7.4, 8 and 9.
 struct RequestForwarder: Sendable {
     /// Why the leader was asked whether a session lives.
     enum Question: Sendable {
-        /// A client has brought it here.
+        /// A client has reconnected to this server with the session.
         case join(ConnectionID)
-        /// A client may believe in its session as long as its pings are answered, and only the leader ends sessions. An Apache
-        /// leader takes the question the same way, but answers also when it leads no more and has not noticed.
+        /// A client has sent a ping. It trusts its session while pings are answered, and only the leader expires
+        /// sessions. An Apache leader accepts this request too, but answers even if it has been deposed without
+        /// noticing.
         case ping(Request)
-        /// An observer has asked. It hears that the session is gone if that has come to somebody else meanwhile.
+        /// An observer has asked. If `isHere` is false, the session has moved away from that observer, which is told
+        /// that it is invalid.
         case observer(UInt64, isHere: Bool)
     }
 
@@ -39,25 +41,25 @@ struct RequestForwarder: Sendable {
         case observer(UInt64)
     }
 
-    /// The writes, syncs and pings of this server's own clients that wait.
+    /// The number of pending writes, syncs and pings from this server's own clients.
     private(set) var count = 0
     private(set) var pingCount = 0
-    /// Of those writes.
+    /// The total size of the pending writes.
     private(set) var requestBytes = 0
-    /// Each in the order in which it was sent.
+    /// The pending writes, syncs and revalidations, each queue in the order of sending.
     private var writes: [SessionID: RingBuffer<PendingWrite>] = [:]
     private var syncs = RingBuffer<Sync>()
     private var questions: [SessionID: RingBuffer<Question>] = [:]
-    /// The sessions of observers, with the numbers of their connections.
+    /// Maps each session that is connected through an observer to that observer's link id.
     private var observers: [SessionID: UInt64] = [:]
-    /// Sessions heard of since the leader was last told, with their timeouts.
+    /// The sessions that were active since the last report to the leader, with their timeouts.
     private var touched: [SessionID: Int32] = [:]
     private var calls: [LeaderCall] = []
-    /// Kept for their memory: the calls that were handed out last, and the queue of a session that has no write left.
+    /// The last returned array of calls and an emptied write queue, both reused to avoid allocations.
     private var takenCalls: [LeaderCall] = []
     private var spareWrites = RingBuffer<PendingWrite>()
 
-    /// What is to be sent to the leader, in order, since the last call. Bodies lie in the buffers that they were received into.
+    /// Returns the new requests for the leader, in order. Their bodies still point into the clients' receive buffers.
     mutating func takeCalls() -> [LeaderCall] {
         if !takenCalls.isEmpty { takenCalls.removeAll(keepingCapacity: true) }
         guard !calls.isEmpty else { return [] }
@@ -65,10 +67,10 @@ struct RequestForwarder: Sendable {
         return takenCalls
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
-    /// - Returns: `false` if the write is malformed. An Apache leader from 3.9 on would propose it under a number that it has given
-    ///   out before, and commit nothing more.
+    /// Forwards a write, or returns `false` if it is malformed. An Apache leader from 3.9 on would propose a malformed
+    /// write with a duplicate zxid and then stop committing.
     mutating func forward(_ request: Request, _ body: ByteReader, _ identities: [Identity]) -> Bool {
         guard let outline = WriteOutline(request.operation, body) else { return false }
         let write = PendingWrite(request: request, bytes: body.remaining, createsWithStat: outline.createsWithStat)
@@ -107,15 +109,15 @@ struct RequestForwarder: Sendable {
 
     mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32) { touched[session] = timeoutMilliseconds }
 
-    /// The sessions heard of since the last call, sorted, for the answer to the leader's ping.
+    /// Returns the sessions that were active since the last call, sorted, for the reply to the leader's PING.
     mutating func takeTouches() -> [SessionTouch] {
         defer { touched.removeAll(keepingCapacity: true) }
         return touched.sorted { $0.key < $1.key }.map { SessionTouch($0.key, timeoutMilliseconds: $0.value) }
     }
 
-    // MARK: Answers
+    // MARK: Replies
 
-    /// The write that a transaction was made of, if a client of this server sent it.
+    /// Removes and returns the pending write that produced this transaction, if a client of this server sent it.
     mutating func takeWrite(for proposal: Proposal) -> PendingWrite? {
         guard !writes.isEmpty, proposal.operation != .createSession,
             let index = writes.index(forKey: proposal.header.session),
@@ -159,7 +161,8 @@ struct RequestForwarder: Sendable {
         }
     }
 
-    /// The leader sees no move, so this server must end its own connections that have the session or wait for it.
+    /// Moves a session to an observer. The leader does not see this move, so this server itself closes its client
+    /// connections for that session.
     private mutating func move(_ session: SessionID, to observer: UInt64, _ connections: inout ConnectionTable) {
         observers[session] = observer
         connections.close(session: session, .sessionMoved(session))
@@ -168,16 +171,16 @@ struct RequestForwarder: Sendable {
         }
     }
 
-    /// The session is no observer's any more.
+    /// Records that the session no longer belongs to any observer.
     mutating func forget(_ session: SessionID) { if !observers.isEmpty { observers[session] = nil } }
 }
 
 extension ForwardedRequest {
-    /// A request in the place of one whose session has moved on: no leader does it, and whoever waits for the other hears of that with
-    /// a transaction.
+    /// Returns a substitute for a write whose session has moved. Every leader refuses the substitute, so the sender
+    /// gets an error transaction.
     ///
-    /// It deletes the root. Apache's leader calls that a bad argument. Ours knows by the version what is meant, so that the client finds out
-    /// where its session is.
+    /// The substitute deletes the root, which an Apache leader rejects as a bad argument. A Conclave leader recognises
+    /// its special version number, and reports that the session has moved.
     static func refused(_ request: ForwardedRequest) -> ForwardedRequest {
         ForwardedRequest(session: request.session, cxid: request.cxid, operation: .delete, body: refusal)
     }

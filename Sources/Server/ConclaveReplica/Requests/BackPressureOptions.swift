@@ -1,16 +1,16 @@
 import ConclaveCore
 
-/// When a server stops taking requests, and what becomes of those that have waited.
+/// The limits at which a server stops taking requests, and the policy for requests that have waited too long.
 package struct BackPressureOptions: Sendable {
     /// With this many requests in progress, the server takes requests only from clients that wait for no reply.
     package var outstandingLimit = 1000
-    /// The same limit for the bytes of the writes in progress.
+    /// With this many bytes of writes in progress, the server takes requests only from clients that wait for no reply.
     package var outstandingBytes = Limits.writesInFlight.value
-    /// Requests in progress above which nobody's are taken; 0 for no such rule.
+    /// With this many requests in progress, the throttle holds back all clients' requests; 0 disables the throttle.
     package var requestsInProgress = 0
-    /// Requests that have waited longer for that are refused; 0 for never.
+    /// A request that the throttle has held for longer than this is refused; 0 means no limit.
     package var longestWaitMilliseconds: Int64 = 0
-    /// Whether a connection ends whose request has waited longer for that than its session may be silent.
+    /// Whether to close a connection whose request the throttle has held for longer than its session timeout.
     package var dropsLateRequests = false
 
     /// How far the server reads past a request that has to wait, in order to find the pings behind it.
@@ -23,7 +23,8 @@ package struct BackPressureOptions: Sendable {
     }
 }
 
-/// Whose requests a server takes. It answers pings under any load; see ``PingScanner``.
+/// The level of load, which decides whose requests a server takes. Pings are answered at every level; see
+/// ``PingScanner``.
 enum ServerLoad {
     case normal
     /// Only clients that wait for no reply are served.

@@ -1,12 +1,12 @@
 import ConclaveCore
 import ConclaveTree
 
-/// Encoded lists of children that were asked for more than once, so that a popular list is copied instead of gathered.
+/// Caches the encoded child lists of nodes that are listed repeatedly.
 ///
-/// Nothing has to be told when children come and go: every such change gives the parent a new pzxid, and a list is
-/// only used under the czxid and pzxid it was made under. Lists of fewer than 32 children are as quick to gather.
+/// The cache needs no invalidation: adding or removing a child changes the parent's pzxid, and an entry is used only
+/// while czxid and pzxid match. Lists of fewer than 32 children are not cached, because encoding them is just as fast.
 struct ChildListCache: Sendable {
-    /// What makes a list the right one.
+    /// Identifies one version of a node's child list.
     private struct Key: Equatable, Sendable {
         var node: NodeIndex
         var czxid: Zxid
@@ -15,7 +15,7 @@ struct ChildListCache: Sendable {
 
     private struct Entry: Sendable {
         var key: Key
-        /// Empty until the list is asked for a second time.
+        /// The encoded list, which stays empty until the list is requested a second time.
         var bytes: [UInt8] = []
     }
 
@@ -25,7 +25,7 @@ struct ChildListCache: Sendable {
     private var places: [Entry?]
     private(set) var heldBytes = 0
 
-    /// - Parameter limitBytes: what all lists may take together; 0 for no cache.
+    /// - Parameter limitBytes: the total size of all cached lists; 0 disables the cache.
     init(limitBytes: Int) {
         self.limitBytes = limitBytes
         places = Array(repeating: nil, count: limitBytes > 0 ? Self.placeCount : 0)

@@ -2,10 +2,11 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Answers what the tree and the watches can tell without waiting for anything, and sends watch events.
+/// Answers reads and watch requests from the local tree, and sends watch events.
 struct ReadProcessor: Sendable {
-    /// Whether an answered ping or write means that the session's time has begun anew: this server ends sessions itself, or has
-    /// asked a leader that surely led. An Apache leader may have been replaced without noticing.
+    /// Whether a reply to a ping or write guarantees that the session's timeout has restarted. That holds if this
+    /// server expires sessions itself, or its leader confirms its leadership first. An Apache leader may have been
+    /// deposed without noticing.
     var confirmsPings = true
     private let options: ServerOptions
     private var childLists: ChildListCache
@@ -16,7 +17,7 @@ struct ReadProcessor: Sendable {
         childLists = ChildListCache(limitBytes: options.childListCacheBytes)
     }
 
-    /// Another tree has taken the place of the old one.
+    /// Clears the cache of child lists after the tree has been replaced.
     mutating func forgetTree() { childLists = ChildListCache(limitBytes: options.childListCacheBytes) }
 
     mutating func read(_ request: Request, _ body: ByteReader, in tree: DataTree, _ connections: inout ConnectionTable)
@@ -29,7 +30,8 @@ struct ReadProcessor: Sendable {
                 guard let decoded = request.decode(body) else { throw Refusal(.marshallingError) }
                 try read(request, decoded, tree, &connections)
             default:
-                // Also a check outside of a multi: 3.8.0 logs that as a transaction which nobody can read back (ZOOKEEPER-2623).
+                // This includes a check outside a multi, which Apache ZooKeeper 3.8.0 logs as an unreadable transaction
+                // (ZOOKEEPER-2623).
                 connections.reply(to: request, .unimplemented, zxid: Zxid(rawValue: -1))
                 guard request.operation != .check else { return }
                 connections.close(request.slot, .unknownOperation(request.operation.rawValue))
@@ -39,9 +41,9 @@ struct ReadProcessor: Sendable {
         }
     }
 
-    /// Tells the watchers what a transaction has brought about.
+    /// Sends the watch events that a transaction has triggered.
     ///
-    /// - Parameter zxid: of the transaction, which the events bear (ZOOKEEPER-4655).
+    /// - Parameter zxid: the transaction's zxid, which the events carry (ZOOKEEPER-4655).
     mutating func notify(of effects: [TreeEffects.Effect], at zxid: Zxid, _ connections: inout ConnectionTable) {
         notifications.removeAll()
         for effect in effects { connections.watches.trigger(effect, into: &notifications) }
@@ -55,7 +57,7 @@ struct ReadProcessor: Sendable {
         }
     }
 
-    /// The frequent reads, which allocate nothing.
+    /// Answers getData, exists and getChildren. These reads are frequent, so this path avoids allocations.
     private mutating func readNode(
         _ request: Request, _ body: ByteReader, _ tree: DataTree, _ connections: inout ConnectionTable
     ) throws(Refusal) {
@@ -69,7 +71,7 @@ struct ReadProcessor: Sendable {
         {
             throw Refusal(.noAuth)
         }
-        // A watch of exists on a missing node waits for its creation.
+        // Only exists can watch a missing node, and that watch fires when the node is created.
         if asked.flag, node != nil || operation == .exists {
             let modes: WatchModes = operation == .getData || operation == .exists ? .data : .child
             guard connections.watches.add(path, modes, for: request.connection.rawValue) else {
@@ -126,8 +128,8 @@ struct ReadProcessor: Sendable {
         }
     }
 
-    /// Every part on its own: one that fails does not stop the others. A short request may ask for a long list many times; once what
-    /// was read is longer than ``ServerOptions/multiReadBytes``, it is refused.
+    /// Answers a multiRead, whose operations succeed or fail independently. A short request can ask for a long list
+    /// many times, so it is refused once the results exceed ``ServerOptions/multiReadBytes``.
     private mutating func multiRead(
         _ request: Request, _ parts: [ClientRequest], _ tree: DataTree, _ identities: [Identity],
         _ connections: inout ConnectionTable
@@ -175,7 +177,7 @@ struct ReadProcessor: Sendable {
             guard let modes = WatchModes(watcherType: type) else { throw Refusal(.marshallingError) }
             guard connections.watches.remove(path, modes, for: watcher) else { throw Refusal(.noWatcher) }
         case .setWatches(let set):
-            // What a client that has reconnected has missed is sent before the reply.
+            // Events that the client missed while it was disconnected are sent before the reply.
             let restoration = WatchRestoration(
                 relativeZxid: set.relativeZxid, data: set.data, exist: set.exist, child: set.child,
                 persistent: set.persistent, recursive: set.persistentRecursive)
@@ -197,7 +199,7 @@ struct ReadProcessor: Sendable {
             || AccessControl.isAllowed(permission, by: tree.acl(of: node), identities: identities())
     }
 
-    /// A watcher hears only of what it may read (CVE-2024-23944).
+    /// Whether a watcher may receive an event, which requires read permission on the node (CVE-2024-23944).
     @inline(__always)
     private func maySee(_ acl: [ACL]?, _ identities: @autoclosure () -> [Identity]) -> Bool {
         guard let acl, !options.skipACL, options.checksReadOnEvents else { return true }

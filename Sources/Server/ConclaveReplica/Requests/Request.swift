@@ -2,9 +2,10 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// A request of an established session, as far as its reply needs it.
+/// The metadata of a client request that are needed to send its reply.
 struct Request: Sendable {
-    /// In the ``ConnectionTable``. Another connection may have it by the time a write is committed.
+    /// The connection's index in the ``ConnectionTable``. Another connection may have reused it by the time a write
+    /// commits.
     let slot: Int
     let connection: ConnectionID
     let session: SessionID
@@ -12,13 +13,13 @@ struct Request: Sendable {
     let operation: OperationCode
     let received: Instant
 
-    /// With copies of its paths and values; `nil` if it is malformed.
+    /// Decodes the body, copying its paths and values; `nil` if it is malformed.
     func decode(_ body: ByteReader) -> ClientRequest? {
         var body = body
         return try? ClientRequest.decode(operation, from: &body)
     }
 
-    /// What it costs a ``TurnBudget`` to read it.
+    /// Estimates the cost of parsing the request, for the ``TurnBudget``.
     @inline(__always)
     func cost(frameBytes: Int) -> Int {
         switch operation {
@@ -27,7 +28,7 @@ struct Request: Sendable {
         }
     }
 
-    /// What the tree adds to that, as far as it can be told without doing it.
+    /// Estimates the cost of answering the request from the sizes of the nodes involved.
     func costOfReply(_ body: ByteReader, in tree: DataTree) -> Int {
         func cost(_ node: NodeIndex?, _ operation: OperationCode) -> Int {
             guard let node else { return 0 }
@@ -40,7 +41,7 @@ struct Request: Sendable {
             guard let asked = try? PathAndFlag(from: &rest) else { return 0 }
             return cost(tree.find(body.bytes.span.extracting(asked.path)), operation)
         case .multiRead:
-            // A long one is heavy by its length alone.
+            // Do not decode a long multiRead here, because its parsing cost alone marks it as expensive.
             guard body.remaining < 8_192, case .multiRead(let parts)? = decode(body) else { return 0 }
             return parts.reduce(0) { $0 + cost($1.readPath.flatMap(tree.find), $1.operation) }
         case .getEphemerals, .closeSession: return tree.ephemeralCount(of: session) * TurnBudget.ephemeral
@@ -49,7 +50,7 @@ struct Request: Sendable {
     }
 }
 
-/// Why a request is not done.
+/// The error with which a request is refused.
 struct Refusal: Error {
     let code: ZooKeeperError.Code
 
@@ -57,7 +58,7 @@ struct Refusal: Error {
 }
 
 extension ClientRequest {
-    /// Of a part of a multiRead.
+    /// The path of a getData or getChildren operation in a multiRead.
     var readPath: NodePath? {
         switch self {
         case .getData(let path, _), .getChildren(let path, _): path
@@ -67,7 +68,7 @@ extension ClientRequest {
 }
 
 extension OperationCode {
-    /// What a client may send to get a transaction.
+    /// Whether the operation is a client request that becomes a transaction.
     var isWrite: Bool {
         switch self {
         case .create, .create2, .createContainer, .createTTL, .delete, .setData, .setACL, .multi, .reconfig,
@@ -77,7 +78,7 @@ extension OperationCode {
         }
     }
 
-    /// What a read-only server refuses.
+    /// Whether the operation needs a quorum, so that a read-only server refuses it.
     var needsQuorum: Bool {
         isWrite ? self != .closeSession : self == .sync || self == .check || self == .deleteContainer
     }

@@ -1,13 +1,13 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Deals with the requests whose body need not be read: those of unauthenticated clients, heartbeats, late and oversized ones, and
-/// writes to a read-only server.
+/// Deals with the requests whose body need not be read: those of unauthenticated clients, heartbeats, late and
+/// oversized ones, and writes to a read-only server.
 struct RequestFilter: Sendable {
     private let sizes: SizeLimits
     private let longestWaitMilliseconds: Int64
     private let dropsLateRequests: Bool
-    /// A client may try again and again.
+    /// Rate-limits warnings about oversized requests, which a client may retry endlessly.
     private var oversizeLines = LogRateLimiter(1)
 
     init(_ options: ServerOptions) {
@@ -16,8 +16,8 @@ struct RequestFilter: Sendable {
         dropsLateRequests = options.backPressure.dropsLateRequests
     }
 
-    /// - Parameter bytes: how long its frame is.
-    /// - Returns: `false` if the request has been dealt with.
+    /// - Parameter bytes: the length of the request's frame.
+    /// - Returns: `false` if the filter has already answered or refused the request.
     @inline(__always)
     mutating func passes(
         _ request: Request, bytes: Int, as role: ServingRole, _ connections: inout ConnectionTable,
@@ -52,7 +52,8 @@ struct RequestFilter: Sendable {
         connections.log(.warning, text, .requestRefused)
     }
 
-    /// What the request throttle has held may be so old that doing it would only make the others wait.
+    /// Refuses a request that the throttle has held for so long that executing it would only delay others. Returns
+    /// whether it did.
     private func refusesLate(_ request: Request, _ waited: Int64, _ connections: inout ConnectionTable) -> Bool {
         guard request.operation != .closeSession, request.operation != .ping else { return false }
         if dropsLateRequests, waited > Int64(connections[request.slot].sessionTimeoutMilliseconds) {
@@ -61,7 +62,8 @@ struct RequestFilter: Sendable {
         }
         guard longestWaitMilliseconds > 0, waited > longestWaitMilliseconds else { return false }
         switch request.operation {
-        // Clients take a refused login for bad credentials, and Java's client would silently lose its watches.
+        // Never refuse these as late: clients would report bad credentials, and the Java client would silently lose its
+        // watches.
         case .auth, .sasl, .setWatches, .setWatches2: return false
         default:
             connections.refuse(request, .throttled)
@@ -69,7 +71,8 @@ struct RequestFilter: Sendable {
         }
     }
 
-    /// Refuses it alone, with both numbers.
+    /// Refuses an oversized request. Most operations get an error with the size and the limit, and the connection stays
+    /// open.
     private mutating func refuse(
         _ request: Request, _ size: SizeRefusal, _ connections: inout ConnectionTable,
         _ authenticator: inout Authenticator
@@ -77,7 +80,7 @@ struct RequestFilter: Sendable {
         logOversize(size, "request", of: connections[request.slot].peer, &connections)
         switch request.operation {
         case .auth, .sasl: authenticator.refuse(request, "its credential is too long", &connections)
-        // Java's client does not look at the answer, and would go without its watches.
+        // Close the connection, because the Java client ignores this reply and would continue without its watches.
         case .setWatches, .setWatches2:
             connections.close(request.slot, .badRequest("a list of watches of \(size.bytes) bytes"))
         default: connections.refuse(request, .badArguments, size)

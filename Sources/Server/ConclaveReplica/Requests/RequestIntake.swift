@@ -2,10 +2,10 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Cuts a connection's requests from its input.
+/// Splits a connection's input into requests.
 enum RequestIntake {
-    /// - Returns: the next request, its body and the length of its frame; `nil` if none has arrived, or the turn has no
-    ///   room for it. Of a frame that is too long only the header is there.
+    /// Returns the next request, its body and its frame length; `nil` if none has arrived or the turn's budget is
+    /// spent. An oversized frame yields only its header.
     @inline(__always)
     static func next(
         on slot: Int, of session: SessionID, in tree: borrowing DataTree, _ connections: inout ConnectionTable

@@ -1,39 +1,41 @@
 import ConclaveCore
 
-/// How much work for clients one turn of the server's loop may hold, and who waits for the next.
+/// Limits the client work in one turn of the server's event loop, and queues the connections that must wait for the
+/// next turn.
 ///
-/// A machine has no clock, so work is estimated, in nanoseconds of a release build. While a turn has room, a connection gets up to a
-/// fifth of it. After that it still gets a hundredth for light requests, so that nobody's ping waits for somebody else's listing.
-/// Connections with more to do take turns.
+/// The state machine has no clock, so work is estimated in nanoseconds of a release build. One connection may use up to
+/// a fifth of the budget. Even when the budget is spent, each connection may use a hundredth, so that one client's ping
+/// never waits for another's large listing. Connections with more work are served round-robin.
 package struct TurnBudget: Sendable {
-    /// What one connection has had in a turn.
+    /// The work that one connection has used in a turn.
     struct Share: Sendable {
         fileprivate var turn = 0
         fileprivate var spent = 0
     }
 
-    /// An eightieth of the default time in which a leader that hangs is replaced.
+    /// The default budget of 10 ms, which is an eightieth of the default leader timeout.
     package static let defaultNanoseconds = 10_000_000
 
-    // What things cost.
+    // The estimated cost of each unit of work, in nanoseconds.
     static let request = 500
     static let transaction = 1_000
     static let event = 150
     static let child = 40
     static let ephemeral = 400
     static let copiedByte = 2
-    /// Of a request that is a list: multi, multiRead, setWatches.
+    /// The cost per byte of a request that contains a list: multi, multiRead or setWatches.
     static let parsedByte = 25
 
-    /// Everything so far.
+    /// The estimated work of all turns so far.
     package private(set) var total = 0
     private let limit: Int
     private var turn = 0
     private var totalAtTurn = 0
-    /// The requests of a connection are being taken, which has spent everything above the base in this turn.
+    /// Whether work is being charged to a connection. That connection has used `total - runBase` in this turn.
     private(set) var isCharging = false
     private var runBase = 0
-    /// Of reads that have queued behind writes since the last commit or sync: they will all be answered at once.
+    /// The cost of the reads that have queued behind writes since the last commit or sync. They will all be answered at
+    /// once.
     private var queued = 0
     private var waiting = RingBuffer<ConnectionID>()
 
@@ -50,7 +52,7 @@ package struct TurnBudget: Sendable {
 
     mutating func spend(_ cost: Int) { total &+= cost }
 
-    /// What is spent from now on is that of one connection.
+    /// Starts charging work to the connection that owns `share`.
     mutating func beginRun(_ share: Share) {
         runBase = total &- (share.turn == turn ? share.spent : 0)
         isCharging = true
@@ -61,13 +63,14 @@ package struct TurnBudget: Sendable {
         isCharging = false
     }
 
-    /// Whether that connection may go on, whatever it asks for.
+    /// Whether the connection being charged may proceed with a request of any cost.
     var hasRoom: Bool { !isSpent && total &- runBase < limit / 5 }
 
-    /// Whether it may go on with a request of that cost although it has no room.
+    /// Whether a request is cheap enough to proceed even though ``hasRoom`` is false.
     func letsPass(_ cost: Int) -> Bool { (total &- runBase) + cost <= limit / 100 }
 
-    /// Counts a read that is to wait behind a write, unless a turn's worth of them waits already.
+    /// Counts a read that will queue behind a write. Returns `false` if a whole turn's worth of reads is queued
+    /// already.
     mutating func queues(_ cost: Int) -> Bool {
         guard queued < limit else { return false }
         queued += cost
@@ -80,6 +83,6 @@ package struct TurnBudget: Sendable {
 
     mutating func beginTurn() { (turn, totalAtTurn) = (turn &+ 1, total) }
 
-    /// Who has waited longest; `nil` when the turn is full.
+    /// Removes and returns the connection that has waited longest; `nil` if the budget is spent.
     mutating func nextWaiting() -> ConnectionID? { isSpent ? nil : waiting.popFirst() }
 }

@@ -10,10 +10,10 @@ struct Leading: Sendable {
 
     var hub: LearnerHub
     private(set) var proposalSizes = ProposalSizes()
-    /// What waits until the pending configuration is in force.
+    /// The proposals that are held back until the pending reconfiguration is committed.
     private var afterChange: [Proposal] = []
     private var sessionAnswers = SessionAnswers()
-    /// Kept for its memory.
+    /// The proposals of the current step. The array is reused to avoid allocations.
     private var batch: [Proposal] = []
 
     init(_ member: inout Member) {
@@ -32,7 +32,8 @@ struct Leading: Sendable {
 
     // MARK: A turn
 
-    /// - Parameter mayCommitMore: nothing else has moved in this step.
+    /// - Parameter mayCommitMore: whether the caller had no other work in this step, so that postponed commits may
+    ///   proceed.
     mutating func step(_ member: inout Member, mayCommitMore: Bool) -> RoleStep {
         hub.machine.commitStep = member.commitStep
         let actions = hub.machine.takeActions()
@@ -41,12 +42,13 @@ struct Leading: Sendable {
             perform(action, &member)
         }
         var moved = answerAboutSessions(&member) || !actions.isEmpty
-        // Syncs of own clients are answered as far as this server is known to lead.
+        // Answer the local clients' syncs that the lease covers, and extend the lease if new syncs have arrived.
         if let newest = member.server.leads(through: hub.machine.leadsThrough, at: member.moment) {
             hub.machine.confirmForSync(now: max(member.now, newest))
             moved = true
         }
-        // Who is retiring commits nothing more: what clients still want is lost with their connections.
+        // A leader that is stepping down proposes nothing. Its clients' pending writes are dropped with their
+        // connections.
         if hub.machine.takesProposals, member.diskTakesMore { fillBatch(&member) }
         if !batch.isEmpty { return propose(&member) }
         guard !moved, mayCommitMore, hub.machine.hasMoreToCommit, !member.server.connections.budget.isSpent else {
@@ -66,7 +68,7 @@ struct Leading: Sendable {
         }
     }
 
-    /// Sends the batch to the own log and to the followers.
+    /// Sends the batch to the local log and to the followers.
     private mutating func propose(_ member: inout Member) -> RoleStep {
         defer { batch.removeAll(keepingCapacity: true) }
         var next = hub.machine.nextZxid
@@ -77,7 +79,8 @@ struct Leading: Sendable {
             }
             let isChange = proposal.operation == .reconfig
             if isChange {
-                // What comes before it is for the old configuration alone.
+                // Propose the transactions before the reconfiguration first, because they need only the old
+                // configuration's quorum.
                 hub.machine.propose(Array(batch[..<index]), now: member.now)
                 announce(proposal, &member)
                 (afterChange, batch) = (Array(batch[(index + 1)...]), [proposal])
@@ -92,7 +95,7 @@ struct Leading: Sendable {
         return .moved
     }
 
-    /// From this transaction on both configurations have a say.
+    /// Registers a reconfig transaction, from which on commits need quorums of both configurations.
     private mutating func announce(_ proposal: Proposal, _ member: inout Member) {
         guard case .reconfigure(_, let text?, _) = proposal.transaction.change,
             let coming = try? EnsembleConfiguration(text: String(decoding: text, as: UTF8.self))
@@ -115,7 +118,8 @@ struct Leading: Sendable {
         case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: hub.machine.naming?.trail)
         case .saveClaim(let claim): member.updateLineage { $0.claim = claim }
         case .adopt(let configuration, let next):
-            // If another server leads under it, the machine steps down when its learners have heard of it.
+            // If another server leads under the new configuration, the machine steps down once its learners have been
+            // told.
             member.candidacy.designated = next == member.options.myID ? nil : next
             member.adopt(configuration)
             refreshView(&member)
@@ -137,7 +141,7 @@ struct Leading: Sendable {
         }
     }
 
-    /// Tells the preparer how things stand, for changes of the ensemble.
+    /// Gives the preparer the configuration and the up-to-date servers, against which it validates reconfigurations.
     func refreshView(_ member: inout Member) {
         guard member.options.reconfigEnabled, hub.machine.phase == .leading else { return }
         let configuration = member.membership.configuration
@@ -149,8 +153,9 @@ struct Leading: Sendable {
 
     // MARK: Sessions
 
-    /// Takes the questions of this server's own clients, and gives the answers that may be given.
-    /// - Returns: whether there was a question or an answer. A question may have queued PINGs.
+    /// Starts revalidations for local clients' sessions, and sends all revalidation replies that a quorum has
+    /// confirmed.
+    /// - Returns: whether there was a request or a reply. A request may have queued PINGs.
     private mutating func answerAboutSessions(_ member: inout Member) -> Bool {
         var moved = false
         for case .revalidate(let session, let timeout, let isPing) in member.server.takeLeaderCalls() {
@@ -190,11 +195,12 @@ struct Leading: Sendable {
         return hub.machine.phase < .leading ? min(deadline, gatheringDeadline(member)) : deadline
     }
 
-    /// A leader that is too slow, or that its followers cannot reach, still answers pulses. So it has to notice that itself.
-    /// - Returns: why the role ends, if it does.
+    /// Runs the timeouts. A leader that is slow, or whose quorum port is unreachable, still answers pulses on the
+    /// election port, so it must detect these faults itself.
+    /// - Returns: the reason to step down, if there is one.
     mutating func tick(_ member: inout Member) -> String? {
         let (now, roundTrip) = (member.now, member.elector.roundTripMilliseconds)
-        // One step in any case: reads must not keep commits from getting on.
+        // Always commit one step per tick, so that reads cannot starve commits.
         hub.machine.commitMore(now: now)
         if now >= hub.machine.nextDeadline {
             hub.machine.tick(now: now, extraBeats: member.extraBeats(roundTripMilliseconds: roundTrip))
@@ -210,7 +216,8 @@ struct Leading: Sendable {
             + "\(now.milliseconds(since: since)) ms"
     }
 
-    /// Only where a quorum of the voters answers pulses: those of the reference may pause for longer.
+    /// When to step down if no quorum has connected. The deadline applies only if a quorum of the voters answers
+    /// pulses, because Apache servers, which do not, may pause for longer.
     private func gatheringDeadline(_ member: Member) -> Instant {
         guard let since = member.candidacy.attemptSince, hub.machine.phase == .gatheringEpochs else {
             return .distantFuture
@@ -219,7 +226,8 @@ struct Leading: Sendable {
         guard options.leaderTimeoutMilliseconds > 0, options.maximumWaitForEpochMilliseconds >= 0,
             member.membership.configuration.isQuorum({ $0 == options.myID || elector.monitor.settings(of: $0) != nil })
         else { return .distantFuture }
-        // A server that the others need may be ahead of them, and then nobody else can lead.
+        // Wait longer if the others have no quorum without this server. It may have the newest log, and then no other
+        // server can lead.
         let least = member.candidacy.patienceMilliseconds * (elector.machine.othersFormQuorum() ? 1 : 4)
         let patience = max(least, member.diskAllowanceMilliseconds)
         let isChosen = options.maximumWaitForEpochMilliseconds > EnsembleOptions.defaultWaitForEpochMilliseconds

@@ -4,14 +4,15 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// The servers that learn from this one: a leader's followers and observers, or the observers that hang on a follower.
+/// The learners that replicate from this server: a leader's followers and observers, or the observers that a follower
+/// serves.
 struct LearnerHub: Sendable {
     var machine: LeaderMachine
     private var links: [LinkID] = []
 
     init(_ machine: LeaderMachine) { self.machine = machine }
 
-    /// Reaches into an optional hub without copying it.
+    /// Lets a caller mutate an optional hub in place, without copying it.
     mutating func update(_ body: (inout LearnerHub) -> Void) { body(&self) }
 
     mutating func accept(_ link: LinkID, now: Instant) {
@@ -32,7 +33,8 @@ struct LearnerHub: Sendable {
         }
     }
 
-    /// Does what is the same in both roles. The role has dealt with all other actions.
+    /// Performs the actions that are the same for a leader and a relaying follower. The caller handles all other
+    /// actions.
     mutating func perform(_ action: LeaderAction, _ member: inout Member) {
         switch action {
         case .send(let link, let bytes): member.actions.append(.link(.send(link, bytes)))

@@ -6,23 +6,24 @@ import ConclaveWire
 
 /// The role of a follower or an observer: joins a ``LearnerMachine`` to clients, log and disk.
 struct Learning: Sendable {
-    /// How often an observer dials followers before the leader has its turn, too: half a second. Followers may need longer to begin
-    /// than the observer to find out who leads.
+    /// How many dials (about half a second) an observer spends on followers before it also tries the leader. Followers
+    /// may not be serving yet when the observer learns who leads.
     private static let followerTries = 8
 
     var machine: LearnerMachine
-    /// Observers that hang on this follower, so that the leader has fewer to serve (`observerMasterPort`).
+    /// The observers that this follower serves in order to relieve the leader (`observerMasterPort`).
     var relay: LearnerHub?
-    /// Whom it has dialled last, and the connection to that server.
+    /// The server that was dialled last, which is the leader or, for an observer, possibly a follower.
     private var master: ServerID?
     private var link: LinkID?
     /// The connection from which nothing is read at the moment.
     private var pausedLink: LinkID?
-    /// Under one of Conclave's leaders, which make a transaction of every write.
+    /// Flow control for forwarded writes. It is used only with a Conclave leader, which turns every write into a
+    /// transaction.
     private var forwards: ForwardQueue?
-    /// Who leads under the configuration that the next commit brings into force.
+    /// The designated leader of the reconfiguration that the next commit activates.
     private var activating: ServerID?
-    /// Kept for its memory.
+    /// An empty array that is reused between steps to avoid allocations.
     private var spareActions: [LearnerAction] = []
 
     init(from leader: ServerID, as role: EnsembleMember.Role, _ member: Member) {
@@ -34,7 +35,7 @@ struct Learning: Sendable {
         from leader: ServerID, as role: EnsembleMember.Role, wantsSnapshotIn: Int64?, _ member: Member
     ) -> LearnerMachine {
         var options = member.options
-        // Only a leader that is watched meanwhile may be dialled for long.
+        // Lengthen the redial interval only if heartbeats would detect the leader's death in the meantime.
         if options.leaderTimeoutMilliseconds > 0,
             member.elector.monitor.settings(of: leader)?.leaderTimeoutMilliseconds ?? 0 > 0
         {
@@ -48,7 +49,7 @@ struct Learning: Sendable {
             own: member.elector.greeting == nil ? nil : member.lineage.own(digest: member.digest), now: member.now)
     }
 
-    /// The observers hear of what was committed before their connections are closed: it may name who leads next.
+    /// Closes all connections. Observers are first sent the pending commits, which may designate the next leader.
     mutating func end(_ member: inout Member) {
         if let link { member.close(link, "the role has ended") }
         for action in relay?.machine.takeActions() ?? [] {
@@ -63,8 +64,8 @@ struct Learning: Sendable {
 
     // MARK: Connections
 
-    /// A dial may take longer than the role that it was made for.
-    /// - Returns: whether the connection is wanted.
+    /// Handles a completed dial, which may have been started for an earlier role.
+    /// - Returns: whether the connection is still needed.
     mutating func dialled(_ server: ServerID, _ link: LinkID, now: Instant) -> Bool {
         guard server == master, machine.isConnecting, self.link == nil else { return false }
         self.link = link
@@ -96,7 +97,7 @@ struct Learning: Sendable {
         machine.leaderPulsed(timeoutMilliseconds: settings.leaderTimeoutMilliseconds, now: member.now)
     }
 
-    /// Dials the leader; before it, for an observer that may, the followers in turn.
+    /// Dials the leader. If `observerMasterPort` is set, an observer first tries the followers in turn.
     private mutating func dial(_ member: inout Member) {
         let (configuration, attempt) = (member.membership.configuration, member.candidacy.countDial())
         let followers = configuration.members.filter { $0.role == .participant && $0.id != machine.leader }
@@ -108,7 +109,7 @@ struct Learning: Sendable {
             }
             return member.actions.append(.link(.dial(.quorum, machine.leader, addresses ?? [])))
         }
-        // Observers begin with different ones.
+        // The offset by server id spreads the observers over the followers.
         let follower = followers[(Int(member.options.myID.rawValue & 0xFFFF) + turn) % followers.count]
         master = follower.id
         let addresses = follower.addresses.map { PeerAddress(host: $0.host, port: port) }
@@ -119,7 +120,7 @@ struct Learning: Sendable {
 
     private var isPaused: Bool { pausedLink != nil && pausedLink == link }
 
-    /// Stops reading from the leader while the disk is behind. The leader then keeps what it has to say.
+    /// Pauses reading from the leader while the disk is behind. The leader buffers its packets meanwhile.
     mutating func applyBackPressure(_ member: inout Member) {
         let isBehind = member.storage.backlog.bytes + machine.waitingBytes >= member.options.diskBacklogBytes
         guard let link, isBehind != isPaused else { return }
@@ -132,7 +133,7 @@ struct Learning: Sendable {
         min(min(machine.nextDeadline, relay?.machine.nextDeadline ?? .distantFuture), stallDeadline(member))
     }
 
-    /// A disk that is behind by `syncLimit` is of no use to clients: they find another server.
+    /// When to stop serving because the disk has been behind for `syncLimit`, so that clients move to another server.
     private func stallDeadline(_ member: Member) -> Instant {
         guard isPaused, let since = member.storage.backlog.waitsSince, machine.isServing else { return .distantFuture }
         return since.advanced(byMilliseconds: member.options.syncMilliseconds)
@@ -141,7 +142,7 @@ struct Learning: Sendable {
     /// - Returns: why the role ends, if it does.
     mutating func tick(_ member: Member) -> String? {
         let now = member.now
-        // One step in any case: reads must not keep commits from getting on.
+        // Always commit one step per tick, so that reads cannot starve commits.
         machine.takeMore(now: now)
         if now >= machine.nextDeadline {
             let roundTrip = member.elector.monitor.roundTripMilliseconds(to: machine.leader)
@@ -152,7 +153,8 @@ struct Learning: Sendable {
         return "follows no longer: disk stall: a write has waited \(member.options.syncMilliseconds) ms for its sync"
     }
 
-    /// The leader's history is on the disk. An older change of which that leader knows nothing will never be committed.
+    /// The leader's history and epoch are durable. A pending reconfiguration from an older epoch that this leader does
+    /// not know can never commit, so it is discarded.
     mutating func savedCurrentEpoch(_ member: inout Member) {
         if let version = member.membership.pending?.version, version >> 32 < member.log.currentEpoch,
             machine.announced?.version != version
@@ -162,8 +164,8 @@ struct Learning: Sendable {
         machine.savedCurrentEpoch(now: member.now)
     }
 
-    /// The two histories may have parted in front of the cut.
-    /// - Returns: why the role ends, if it does.
+    /// Compares digests after a truncation, because the two histories may have diverged before the truncation point.
+    /// - Returns: the reason to end the role, if there is one.
     mutating func truncated(_ member: inout Member) -> String? {
         if let offer = machine.offer, offer.shared == member.log.lastLogged, let theirs = offer.digest,
             let digest = member.digest, digest != theirs, let reason = distrustTree(&member)
@@ -174,14 +176,16 @@ struct Learning: Sendable {
         return nil
     }
 
-    /// A leader without ids is not believed: Apache's server loses count of its digest when it catches up under load.
+    /// Treats a digest mismatch as local corruption, unless this leader supplied the tree or lacks history ids. An
+    /// Apache server's digest can go wrong when it catches up under load.
     func distrustTree(_ member: inout Member) -> String? {
         machine.offer != nil && machine.leader != member.lineage.donor ? member.distrustTree() : nil
     }
 
     // MARK: A turn
 
-    /// - Parameter mayCommitMore: nothing else has moved in this step.
+    /// - Parameter mayCommitMore: whether the caller had no other work in this step, so that postponed commits may
+    ///   proceed.
     mutating func step(_ member: inout Member, mayCommitMore: Bool) -> RoleStep {
         machine.commitStep = member.commitStep
         let asked = member.server.takeLeaderCalls()
@@ -197,13 +201,15 @@ struct Learning: Sendable {
         machine.takeActions(into: &actions)
         for action in actions {
             if let reason = perform(action, &member) { return .ended(reason) }
-            // Before it begins to serve, or acknowledges more.
+            // Check after every action, so that a server with a corrupt tree neither begins to serve nor acknowledges
+            // more.
             if member.server.takeDigestMismatch(), let reason = distrustTree(&member) { return .ended(reason) }
         }
         let moved = serveObservers(&member) || !calls.isEmpty || !actions.isEmpty
         if !actions.isEmpty { actions.removeAll(keepingCapacity: true) }
         spareActions = actions
-        // The change of the ensemble has left the leader where it was.
+        // Without a pending reconfiguration this server cannot become the designated leader, so close connections that
+        // expected it to.
         if case nil = member.membership.pending { member.earlyLinks.close(&member.actions) }
         guard !moved, mayCommitMore, machine.hasMoreToTake, !member.server.connections.budget.isSpent else {
             return moved ? .moved : .idle
@@ -278,8 +284,8 @@ struct Learning: Sendable {
         return nil
     }
 
-    /// From here on memory is not what the disk has, until the tree has been written there. A snapshot of the old tree would go on
-    /// with the new one.
+    /// Empties the tree to load the leader's snapshot. Memory now differs from the disk until the new tree is written.
+    /// A local snapshot in progress is abandoned, because it would mix the two trees.
     private func beginSnapshot(_ member: inout Member) {
         member.log.requireReload()
         member.snapshots.abandon(&member.storage)
@@ -291,7 +297,7 @@ struct Learning: Sendable {
         for problem in member.server.withTree({ $0.finishLoading(zxid: zxid, digest: nil) }) {
             member.actions.log(.warning, "the leader's snapshot: \(problem)")
         }
-        // The reference's snapshots hold parts of what comes later; how far that goes is told afterwards.
+        // Apache's snapshots are fuzzy, so digest checks are suspended until `digestsHold` says where they can resume.
         member.server.withTree { $0.ignoreDigests(through: Zxid(rawValue: .max)) }
         member.log.replace(endingAt: zxid)
     }
@@ -304,7 +310,8 @@ struct Learning: Sendable {
             forwards = ForwardQueue(window: window)
         }
         member.lineage.joined(machine.offer?.trail)
-        // A leader without ids tells none. That of its other followers is the one to propose later.
+        // A leader without support for history ids sends none. Remember its other followers' id, in order to propose it
+        // later.
         if machine.offer == nil, member.lineage.claim.settledID == nil, let id = member.elector.establishedID {
             member.updateLineage { $0.claim = .proposed(id, epoch: epoch) }
         }
@@ -321,8 +328,8 @@ struct Learning: Sendable {
         member.actions.append(.roleChanged(role))
     }
 
-    /// A relay decides nothing: it neither commits nor stores anything, and does not step down.
-    /// - Returns: whether something was done.
+    /// Performs the actions of the relay that serves observers. A relay never commits, stores or steps down.
+    /// - Returns: whether there were any actions.
     private mutating func serveObservers(_ member: inout Member) -> Bool {
         guard let actions = relay?.machine.takeActions() else { return false }
         for action in actions {
@@ -354,7 +361,7 @@ extension SnapshotBatch {
             case .acl(let entry): tree.loadACL(key: entry.key, acl: entry.acl)
             case .node(let node):
                 let data: Span<UInt8>? = if let range = node.data { span.extracting(range) } else { nil }
-                // One that has no place is counted by the tree.
+                // The result can be ignored, because the tree itself counts the nodes that it cannot insert.
                 _ = tree.loadNode(
                     path: span.extracting(node.path), data: data, aclKey: node.aclKey, stat: node.stat)
             }

@@ -4,7 +4,7 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What a server is in its ensemble. What belongs to a role is in its case, and ends with it.
+/// A server's role in its ensemble. Each role's state is stored in its case, and is dropped when the role ends.
 ///
 /// ```
 ///        ┌──────────────── a role ends ◀───────────────────┐
@@ -12,9 +12,10 @@ import ConclaveWire
 ///     settling ─▶ looking ─ decided, and storage idle ─▶ leading / learning
 /// ```
 enum ReplicaRole: Sendable {
-    /// Belongs to no ensemble. What the own disk has is committed.
+    /// The server has no ensemble. A write commits when the local disk has synced it.
     case standalone
-    /// Waits until storage has changed the history as it was asked to: only then it is known how it ends.
+    /// The server waits until storage has finished truncating or replacing the history, because only then is its last
+    /// zxid known.
     case settling
     /// - Parameter readOnlyAt: when clients may read without a quorum, unless a leader is found before.
     case looking(readOnlyAt: Instant?)
@@ -22,7 +23,8 @@ enum ReplicaRole: Sendable {
     case learning(Box<Learning>)
     case stopped
 
-    /// A value on the heap. Swift changes no payload of an enum in place, and a pointer is cheap to take out and put back.
+    /// Stores a role on the heap. Swift cannot mutate an enum's payload in place, and moving a pointer out and back is
+    /// cheap.
     struct Box<Value: Sendable>: Sendable {
         private var storage: [Value]
 
@@ -50,7 +52,7 @@ enum ReplicaRole: Sendable {
     var leading: Box<Leading>? { if case .leading(let box) = self { box } else { nil } }
     var learning: Box<Learning>? { if case .learning(let box) = self { box } else { nil } }
 
-    /// `nil` in any other role.
+    /// Runs `body` on the leader's state. Returns `nil` if the server is not leading.
     @discardableResult
     @inline(__always)
     mutating func asLeader<Result>(_ body: (inout Leading) -> Result?) -> Result? {
@@ -69,16 +71,16 @@ enum ReplicaRole: Sendable {
         return body(&box.value)
     }
 
-    /// For what a leader and a follower that serves observers both do.
+    /// Runs `body` on this server's learners, if it is a leader or a follower that serves observers.
     mutating func withLearners(_ body: (inout LearnerHub) -> Void) {
         asLeader { body(&$0.hub) }
         asLearner { $0.relay?.update(body) }
     }
 }
 
-/// What a step of a role has come to.
+/// The result of one step of a role.
 enum RoleStep {
     case idle, moved
-    /// The text is for the log.
+    /// The role has ended, with the reason for the log.
     case ended(String)
 }

@@ -2,37 +2,37 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 
-/// What a leader has to say about sessions, to a learner or to an own client, until it may be said.
+/// Holds a leader's replies to session revalidations until they are safe to send.
 ///
-/// Every answer waits until a quorum has followed this server since the question: otherwise another might already lead, and count the
-/// time of the session from an earlier moment.
+/// Every reply waits until a quorum has confirmed this leader after the request arrived. Otherwise another server might
+/// already lead, and count the session's timeout from an earlier time.
 ///
-/// A learner recognises the transaction of a write by session and cxid, and a client may count its requests anew on each connection, as
-/// kazoo does. So a session comes to a learner only when its earlier writes are committed: their outcome would be taken for that of new
-/// ones. The answers about one session keep their order.
+/// A session moves to a learner only after its earlier writes are committed. A learner matches transactions to writes
+/// by session and cxid, and clients such as kazoo restart their cxids on each connection, so an old write's result
+/// could be mistaken for a new one's. The replies for one session keep their order.
 struct SessionAnswers: Sendable {
     struct Entry: Sendable {
         let asked: Instant
-        /// `nil` for an own client.
+        /// The learner that asked; `nil` for a client of the leader itself.
         let link: LinkID?
         var answer: RevalidationAnswer
     }
 
     private var awaitingCommit = RingBuffer<(zxid: Zxid, entry: Entry)>()
-    /// How many of those each session has.
+    /// The number of entries that each session has in `awaitingCommit`.
     private var delayed: [SessionID: Int] = [:]
     private var awaitingQuorum = RingBuffer<Entry>()
 
     var isEmpty: Bool { awaitingQuorum.isEmpty && awaitingCommit.isEmpty }
 
-    /// - Parameter zxid: what has to be committed first.
+    /// - Parameter zxid: the transaction that must commit before the reply is sent, if any.
     mutating func append(_ entry: Entry, behind zxid: Zxid?) {
         guard zxid != nil || delayed[entry.answer.session] != nil else { return awaitingQuorum.append(entry) }
         delayed[entry.answer.session, default: 0] += 1
         awaitingCommit.append((zxid ?? .zero, entry))
     }
 
-    /// - Parameter lives: whether a session has outlasted the wait.
+    /// - Parameter lives: tests whether a session still exists after the wait.
     mutating func committed(through zxid: Zxid, lives: (SessionID) -> Bool) {
         while var entry = awaitingCommit.popFirst(where: { $0.zxid <= zxid })?.entry {
             let session = entry.answer.session

@@ -1,21 +1,21 @@
 import ConclaveCore
 import ConclaveTree
 
-/// The sessions that this server keeps to itself: no transaction makes or ends them, and nobody else knows them.
+/// The sessions that only this server knows. They are created and closed without transactions.
 ///
 /// ```
 ///   created ──▶ local ──▶ ended: by its client, or when its time is over
 ///                 │
 ///                 └─ wants an ephemeral node ─▶ upgrading ──▶ global: no longer in here
 /// ```
-/// From the moment an upgrade begins the session is not local any more, whatever becomes of it: if the leader is lost meanwhile
-/// nobody can tell whether the transaction will be committed, and a session must not be two (ZOOKEEPER-3471).
+/// A session stops being local as soon as its upgrade begins. If the leader is lost meanwhile, the upgrade's outcome is
+/// unknown, and a session must never be both local and global (ZOOKEEPER-3471).
 /// Source: ClientProtocol.md, section 12; QuorumProtocol.md, section 8.
 struct LocalSessions: Sendable {
     private(set) var expiry: SessionExpiry
-    /// Sessions that are about to become global, with the request that needs it.
+    /// The sessions that are becoming global, each with the cxid of the request that triggered the upgrade.
     private var upgrading: [SessionID: Int32] = [:]
-    /// Global sessions that have ended, so that a leader does not take them for local ones of other servers.
+    /// Recently ended global sessions, which a leader must not mistake for other servers' local sessions.
     var endedElsewhere = EndedSessions()
 
     init(tickMilliseconds: Int64) { expiry = SessionExpiry(tickMilliseconds: tickMilliseconds) }
@@ -27,19 +27,19 @@ struct LocalSessions: Sendable {
 
     func isUpgrading(_ session: SessionID) -> Bool { !upgrading.isEmpty && upgrading[session] != nil }
 
-    /// Whether a number is no longer free.
+    /// Whether the session id is in use.
     func isTaken(_ session: SessionID) -> Bool { contains(session) || isUpgrading(session) }
 
     // MARK: Time
 
     var nextDeadline: Instant? { expiry.nextDeadline }
 
-    /// `nil` for a session that is not local.
+    /// Returns a local session's timeout; `nil` if the session is not local.
     func timeoutMilliseconds(of session: SessionID) -> Int32? {
         expiry.timeoutMilliseconds(of: session).map { Int32(clamping: $0) }
     }
 
-    /// A session begins, or its time begins anew.
+    /// Adds a session, or restarts its timeout.
     mutating func add(_ session: SessionID, timeoutMilliseconds: Int32, now: Instant) {
         expiry.add(session, timeoutMilliseconds: Int64(timeoutMilliseconds), now: now)
     }
@@ -48,32 +48,33 @@ struct LocalSessions: Sendable {
 
     mutating func remove(_ session: SessionID) { expiry.remove(session) }
 
-    /// Takes out the sessions whose time is over, sorted.
+    /// Removes and returns the expired sessions, sorted.
     mutating func expire(now: Instant) -> [SessionID] { expiry.expire(now: now) }
 
-    /// Gives every session its full time: nobody could be heard of while the server did not serve.
+    /// Restarts every session's timeout, because clients could not reach the server while it was not serving.
     mutating func restart(now: Instant) { expiry.restart(now: now) }
 
     // MARK: Becoming global
 
-    /// The session is local no more.
+    /// Removes a session from the local sessions because it is becoming global.
     ///
-    /// - Parameter request: the cxid behind whose transaction the session must be known; `nil` if it is known already.
+    /// - Parameter request: the cxid of the triggering write, by whose reply the global session must exist; `nil` if
+    ///   this server is the leader and already knows the session.
     mutating func upgrade(_ session: SessionID, for request: Int32?) {
         expiry.remove(session)
         if let request { upgrading[session] = request }
     }
 
-    /// The request that an upgrade under way is for.
+    /// Returns the cxid of the request that triggered a session's pending upgrade.
     func upgradingRequest(of session: SessionID) -> Int32? { upgrading.isEmpty ? nil : upgrading[session] }
 
-    /// The upgrade has ended, one way or the other.
+    /// Records that a session's upgrade has succeeded or failed.
     mutating func upgraded(_ session: SessionID) { if !upgrading.isEmpty { upgrading[session] = nil } }
 
     mutating func forgetUpgrades() { upgrading = [:] }
 }
 
-/// The global sessions that ended last, the newest 16,384.
+/// The 16,384 most recently ended global sessions.
 struct EndedSessions: Sendable {
     static let limit = 16_384
 

@@ -2,8 +2,9 @@ import ConclaveCore
 
 /// The password that a server hands out with a session.
 ///
-/// Every server of an ensemble must derive the same one, so the function is fixed by the reference: 16 bytes of Java's linear
-/// congruential generator seeded with the id. It is no secret: whoever knows the id can compute it.
+/// Every server of an ensemble must derive the same password, so the function is Apache ZooKeeper's: 16 bytes from
+/// Java's linear congruential generator, seeded with the session id. The password is not secret, because it can be
+/// computed from the id.
 package enum SessionPassword {
     package static let byteCount = 16
 
@@ -23,7 +24,7 @@ package enum SessionPassword {
         return bytes
     }
 
-    /// Compares without telling by its duration how much was right.
+    /// Checks a password in constant time.
     package static func matches(_ password: [UInt8], session: SessionID) -> Bool {
         let expected = make(for: session)
         guard password.count == expected.count else { return false }
@@ -38,8 +39,8 @@ package enum SessionPassword {
 /// ```
 /// 63..56 server id | 55..16 low 40 bits of a millisecond clock at start | 15..0 counter, carrying upward
 /// ```
-/// The base is the time of day, not a clock that starts anew with the machine, so ids are not given out twice after a restart
-/// (ZOOKEEPER-1366); ids that exist are skipped.
+/// The clock is the wall clock, because a clock that resets at boot would repeat ids after a restart (ZOOKEEPER-1366).
+/// Ids that are in use are skipped.
 struct SessionIDGenerator: Sendable {
     private var next: Int64
 

@@ -2,33 +2,33 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// Who a session is connected through, as its leader sees it.
+/// The server to which a session is connected, as the leader sees it.
 package enum SessionPlace: Equatable, Sendable {
-    /// A connection of the leader's own.
+    /// The session is connected to the leader itself.
     case here
-    /// A learner, by the number of its connection.
+    /// The session is connected to the learner with this link id.
     case learner(UInt64)
 }
 
-/// The life of sessions in every role: how they begin, which connection has them, and when they expire.
+/// Creates, moves and expires sessions, in every role.
 ///
-/// A session's timeout never changes, and no client is told another: it is all that the next leader knows, and a client that counts on
-/// more believes in its locks when others hold them.
+/// A session's timeout never changes, and a client is never told a different one. The next leader knows only the stored
+/// timeout, so a client that relied on a longer one would trust its locks while others hold them.
 ///
-/// Differences from the reference: a local session outlives the end of the server's role, if its client comes back here; a session
-/// whose upgrade is under way can be reattached, and is told nothing before it has ended.
+/// Unlike in Apache ZooKeeper, a local session survives a change of role if its client reconnects to this server. A
+/// client can also reconnect during its session's upgrade, and gets its response when the upgrade has finished.
 struct SessionTracker: Sendable {
-    /// The server's part for its clients.
+    /// The role in which the server currently serves clients.
     private(set) var role = ServingRole.none
     /// The sessions that only this server knows.
     private(set) var local: LocalSessions
-    /// Of all others, where this server prepares transactions.
+    /// The expiry times of global sessions. Only a leader or a standalone server tracks them.
     private(set) var expiry: SessionExpiry
     private let options: ServerOptions
     private var ids: SessionIDGenerator
-    /// At a leader: where each session is connected, once it has written.
+    /// On a leader, the server to which each session is connected, as far as that is known.
     private var places: [SessionID: SessionPlace] = [:]
-    /// At a learner: connections whose session the leader is to create.
+    /// On a learner, the connections that wait for the leader to create their sessions.
     private var joining: [SessionID: ConnectionID] = [:]
 
     init(_ options: ServerOptions, wall: WallTime) {
@@ -38,7 +38,7 @@ struct SessionTracker: Sendable {
         ids = SessionIDGenerator(serverID: options.serverID, startMilliseconds: wall.milliseconds)
     }
 
-    /// Whether new sessions are made known to nobody.
+    /// Whether new sessions are local to this server.
     var makesLocalSessions: Bool { role == .readOnly || options.localSessions }
 
     mutating func become(_ role: ServingRole, now: Instant, _ pipeline: inout CommitPipeline) {
@@ -48,7 +48,7 @@ struct SessionTracker: Sendable {
         if !makesLocalSessions { local = LocalSessions(tickMilliseconds: options.tickMilliseconds) }
         local.restart(now: now)
         guard role.isPreparing else { return }
-        // Every session gets its full time: nobody knows when it was last heard of.
+        // Every session gets its full timeout, because this server does not know when it was last active.
         for (session, timeout) in pipeline.tree.sessions.sorted(by: { $0.key < $1.key }) {
             expiry.add(session, timeoutMilliseconds: Int64(timeout), now: now)
         }
@@ -77,14 +77,14 @@ struct SessionTracker: Sendable {
             joining[session] = connections[slot].id
             forwarder.createSession(session, timeoutMilliseconds: timeout, connections[slot].credentials.identities)
         } else {
-            // The expiry starts now, so that a session whose log write hangs is not immortal.
+            // Start the timeout now, so that the session expires even if its log write hangs.
             expiry.add(session, timeoutMilliseconds: Int64(timeout), now: connections.now)
             pipeline.createSession(session, timeoutMilliseconds: timeout, for: .handshake(connections[slot].id))
         }
     }
 
-    /// The password is checked before anything happens to the connection that holds the session (the reference closes that one
-    /// first, even if the password then proves wrong).
+    /// Reconnects a client to an existing session. The password is checked before the session's current connection is
+    /// touched. Apache ZooKeeper closes that connection first, even if the password is wrong.
     mutating func reattach(
         _ request: ConnectRequest, on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline,
         _ forwarder: inout RequestForwarder
@@ -96,12 +96,14 @@ struct SessionTracker: Sendable {
         if let timeout = local.timeoutMilliseconds(of: session) {
             return attachLocal(session, timeout, slot, &connections)
         }
-        // Another server may have made a session of this one's number global without this one hearing of it.
+        // A read-only server must not declare an unknown session expired, because it may have missed the session's
+        // creation as a global one.
         guard role != .readOnly else { return connections.close(slot, .judgedElsewhere(session)) }
         let timeout = pipeline.timeoutMilliseconds(of: session) ?? offer(for: request)
         connections.awaitSession(session, timeoutMilliseconds: timeout, slot)
         if local.isUpgrading(session) {
-            // The leader may not have heard of it yet, and would deny it.
+            // Wait for the upgrade instead of asking the leader, which may not know the session yet and would reject
+            // it.
             connections.close(session: session, .sessionMoved(session))
             if let old = joining.updateValue(connections[slot].id, forKey: session),
                 let oldSlot = connections.slot(of: old)
@@ -117,8 +119,8 @@ struct SessionTracker: Sendable {
         }
     }
 
-    /// The leader has said whether a session lives that a client has brought here.
-    /// - Returns: the slot of the connection, if it has the session now.
+    /// Completes a reconnect after the leader has said whether the session is alive.
+    /// - Returns: the connection's slot if the session is now established on it.
     func revalidated(
         _ session: SessionID, on id: ConnectionID, isValid: Bool, _ connections: inout ConnectionTable,
         _ pipeline: inout CommitPipeline
@@ -128,7 +130,8 @@ struct SessionTracker: Sendable {
         if !isValid {
             connections.deny(session, isReadOnly: false, slot)
         } else if pipeline.timeoutMilliseconds(of: session) != told {
-            // The session was made after the question, if at all. The leader was asked with a guess then, which Apache's keeps.
+            // This server did not know the session when it asked, so it sent a guessed timeout, which an Apache leader
+            // keeps. Make the client reconnect.
             connections.close(slot, .timeoutUnknown(session))
         } else {
             connections.establish(session, timeoutMilliseconds: told, isReadOnly: false, slot)
@@ -137,15 +140,16 @@ struct SessionTracker: Sendable {
         return nil
     }
 
-    /// A session is in the tree.
-    /// - Parameter timeout: a leader of an earlier release lowers what a learner has offered to its own limit.
-    /// - Returns: the slot of the connection that has waited for it, and has it now.
+    /// Handles a createSession transaction that has been applied.
+    /// - Parameter timeout: the committed timeout. A leader of an earlier release may have lowered it to its own limit.
+    /// - Returns: the slot of the waiting connection on which the session is now established.
     mutating func created(
         _ session: SessionID, timeoutMilliseconds timeout: Int32, for id: ConnectionID?,
         _ connections: inout ConnectionTable
     ) -> Int? {
         local.upgraded(session)
-        // Only a new connection can tell the client of an upgraded session, and it must know before it hears of its ephemeral node.
+        // Only a reconnect can tell the client that the upgrade lowered its timeout, and it must know that before its
+        // ephemeral create returns.
         if let slot = connections.slot(of: session), connections[slot].sessionTimeoutMilliseconds > timeout {
             connections.close(slot, .timeoutLowered(session, milliseconds: timeout))
         }
@@ -170,14 +174,14 @@ struct SessionTracker: Sendable {
 
     // MARK: Time
 
-    /// Nobody can reach a server that does not serve, so nobody's time runs there.
+    /// When the next session expires. None expires while the server is not serving, because clients cannot reach it.
     var nextDeadline: Instant {
         role == .none
             ? .distantFuture : min(expiry.nextDeadline ?? .distantFuture, local.nextDeadline ?? .distantFuture)
     }
 
-    /// Keeps a session alive.
-    /// - Returns: `false` if only the leader can.
+    /// Restarts a session's timeout.
+    /// - Returns: `false` if the activity has to be reported to the leader instead.
     mutating func touch(_ session: SessionID, now: Instant) -> Bool {
         if local.contains(session) {
             local.touch(session, now: now)
@@ -221,7 +225,7 @@ struct SessionTracker: Sendable {
         return true
     }
 
-    /// A session has left the tree.
+    /// Forgets a session whose closeSession transaction has been applied.
     mutating func closed(_ session: SessionID) {
         expiry.remove(session)
         places[session] = nil
@@ -230,8 +234,8 @@ struct SessionTracker: Sendable {
 
     // MARK: Writes of local sessions
 
-    /// Looks at a write of a local session. One that needs a global session makes it one.
-    /// - Returns: `false` if nobody else has to hear of it, see ``answerLocally(_:_:_:)``.
+    /// Checks a local session's write, and upgrades the session if the write creates an ephemeral node.
+    /// - Returns: `false` if the write gets no transaction, and must go to ``answerLocally(_:_:_:)``.
     mutating func admitsLocalWrite(
         _ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline,
         _ forwarder: inout RequestForwarder
@@ -241,7 +245,7 @@ struct SessionTracker: Sendable {
         guard options.upgradesLocalSessions else { return false }
         let (session, slot) = (request.session, request.slot)
         connections.log(.debug, "local session \(session) becomes a global one")
-        // What was heard of it so far, the leader was not told.
+        // The leader was never told of this session's activity, so make the next request report it.
         connections.forgetTouch(slot)
         local.upgrade(session, for: role.isLearning ? request.xid : nil)
         let timeout = connections[slot].sessionTimeoutMilliseconds
@@ -256,7 +260,7 @@ struct SessionTracker: Sendable {
     /// Ends a local session, or refuses its ephemeral node.
     mutating func answerLocally(_ request: Request, _ body: ByteReader, _ connections: inout ConnectionTable) {
         if request.operation == .closeSession {
-            // A later request may have made it a global one; then it ends when its time is over.
+            // A later request may have upgraded the session already. The global session then ends by expiring.
             if local.contains(request.session) { connections.reply(to: request) }
             local.remove(request.session)
             connections.close(request.slot, .sessionEnded(request.session))
@@ -270,7 +274,8 @@ struct SessionTracker: Sendable {
         }
     }
 
-    /// The leader has answered a write. If that needed an upgrade and no session was made, this one has ended.
+    /// Handles the reply to a write. If the write triggered an upgrade that created no global session, the session has
+    /// ended.
     mutating func answered(_ request: Request, _ connections: inout ConnectionTable) {
         let session = request.session
         guard local.upgradingRequest(of: session) == request.xid else { return }
@@ -282,14 +287,15 @@ struct SessionTracker: Sendable {
 
     // MARK: At the leader
 
-    /// A client has brought a session to a server, or has sent a ping there.
+    /// Checks a session whose client has reconnected to, or pinged, the server at `place`.
     ///
-    /// A ping may have been on its way for long, while its client went elsewhere: it must not take the session back, for after it may
-    /// come writes that the client has given up and looked for in vain.
+    /// A delayed ping can arrive after its client has moved. It must not move the session back, because it may be
+    /// followed by writes that the client has already concluded were lost.
     ///
-    /// - Parameter told: the timeout that the client hears there. Learners of Apache and of earlier releases negotiate anew when a
-    ///   client comes back. The session then gets the longest that its client may count on, for as long as this server leads.
-    /// - Returns: whether it lives; it is served there from now on.
+    /// - Parameter told: the timeout that the server at `place` tells the client. Apache's learners and those of
+    ///   earlier releases renegotiate it on a reconnect. While this server leads, it honours the longest timeout that
+    ///   the client may rely on.
+    /// - Returns: whether the session is alive. If so, it now belongs to `place`.
     mutating func revalidate(
         _ session: SessionID, by place: SessionPlace, timeoutMilliseconds told: Int32, isPing: Bool,
         _ connections: inout ConnectionTable, _ pipeline: CommitPipeline
@@ -308,16 +314,17 @@ struct SessionTracker: Sendable {
         _ pipeline: inout CommitPipeline
     ) {
         guard pipeline.tree.sessions.count < options.sessionLimit else {
-            // No session, no answer: the learner's client tries again elsewhere.
+            // The learner gets no reply, so its client times out and tries another server.
             let reason = DropReason.sessionLimit(options.sessionLimit)
             return connections.log(.warning, "refused a session: \(reason)", .clientsRefused)
         }
         var reader = request.body.reader
-        // The learner has negotiated, and may have told its client already: this server's limits do not apply.
+        // This server's timeout limits do not apply, because the learner has negotiated the timeout and may have told
+        // its client already.
         propose(request.session, max((try? reader.readInt32()) ?? 0, 1), at: place, now: connections.now, &pipeline)
     }
 
-    /// Why a learner's write is not done; `nil` if its session may write from there.
+    /// Returns the error for a forwarded write; `nil` if its session may write through that learner.
     mutating func refusal(of request: ForwardedRequest, from place: SessionPlace, _ pipeline: CommitPipeline)
         -> ZooKeeperError.Code?
     {
@@ -339,13 +346,14 @@ struct SessionTracker: Sendable {
         pipeline.createSession(session, timeoutMilliseconds: timeout)
     }
 
-    /// Whether a session is there, or on its way into the tree, and not about to end.
+    /// Whether a session exists or is being created, and is not being closed.
     private func isAlive(_ session: SessionID, _ pipeline: CommitPipeline) -> Bool {
         (pipeline.tree.sessions[session] != nil || expiry.contains(session)) && !pipeline.preparer.isClosing(session)
     }
 
-    /// Whether an unknown session may be one that a learner keeps to itself: its number is not one of ours, and as far as we know
-    /// it has not been a global one. An ephemeral node would belong to nobody.
+    /// Whether a write from an unknown session may come from a learner's local session. Another server must have issued
+    /// the id, and the session must not be an ended global one. The write must not create an ephemeral node, which
+    /// would have no owner.
     private func mayBeLocalElsewhere(_ request: ForwardedRequest, _ pipeline: CommitPipeline) -> Bool {
         let session = request.session
         return options.localSessions && UInt8(truncatingIfNeeded: session.rawValue >> 56) != options.serverID

@@ -4,15 +4,16 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// How far this server's copy of the history is logged, synced and committed, and its newest part.
+/// Tracks how far this server's history is logged, synced and committed, and holds its epochs and newest transactions.
 ///
-/// A transaction is committed when a quorum has it on disk, whether this server's own disk has it or not. What a crash takes from the
-/// own log the next leader has, and nobody is served here before this server has it again.
+/// A transaction is committed when a quorum has it on disk, even if this server's disk does not. If a crash loses it
+/// locally, the next leader still has it, and this server fetches it before serving again.
 struct ReplicatedLog: Sendable {
-    /// As the disk has them.
+    /// The accepted and the current epoch, as they are stored on disk.
     private(set) var acceptedEpoch: Int64
     private(set) var currentEpoch: Int64
-    /// Memory has what the disk does not, and must not be built on before it has been read again or has replaced the history.
+    /// Whether the tree in memory differs from the history on disk. The tree must then be reloaded, or written as a
+    /// snapshot, before the server builds on it.
     private(set) var mustReload = false
     private(set) var lastLogged: Zxid
     private(set) var syncedThrough: Zxid
@@ -20,7 +21,7 @@ struct ReplicatedLog: Sendable {
     /// The newest committed transactions.
     private(set) var recent: CommittedLog
     private var uncommitted = RingBuffer<Proposal>()
-    /// The end of the history at the start, for when ``recent`` is empty.
+    /// The zxid and time of the last write at startup, which is used while ``recent`` is empty.
     var recoveredWrite: HistoryGreeting.LastWrite?
 
     /// - Parameter recent: the newest transactions, as far as they are known.
@@ -29,7 +30,7 @@ struct ReplicatedLog: Sendable {
         self.acceptedEpoch = acceptedEpoch
         self.currentEpoch = currentEpoch
         (lastLogged, syncedThrough, committedThrough) = (last, last, last)
-        // It claims nothing in front of the first transaction that it is given.
+        // The in-memory log starts directly before the first given transaction, and covers nothing earlier.
         self.recent = CommittedLog(
             after: recent.first.map { Zxid(rawValue: $0.zxid.rawValue - 1) } ?? last, options: options)
         for proposal in recent { self.recent.append(proposal) }
@@ -42,11 +43,11 @@ struct ReplicatedLog: Sendable {
         return .init(last.zxid, at: WallTime(milliseconds: last.header.timeMilliseconds))
     }
 
-    /// Whether the own disk has everything up to a transaction that this server has applied. The begin of an epoch is none, and
-    /// nobody serves in the epoch before the disk has what stands in front of it.
+    /// Whether the local disk has everything up to an applied zxid. The start of an epoch (counter 0) is always
+    /// durable, because a server syncs the earlier history before it serves in an epoch.
     func isDurable(_ zxid: Zxid) -> Bool { zxid.counter == 0 || syncedThrough >= zxid }
 
-    /// - Parameter isReplicated: `false` at a standalone server, which keeps nothing for others.
+    /// - Parameter isReplicated: `false` on a standalone server, which keeps no transactions in memory for learners.
     mutating func append(_ proposal: Proposal, isReplicated: Bool) {
         if isReplicated { uncommitted.append(proposal) }
         lastLogged = proposal.zxid
@@ -54,7 +55,7 @@ struct ReplicatedLog: Sendable {
 
     mutating func synced(through zxid: Zxid) { syncedThrough = max(syncedThrough, zxid) }
 
-    /// - Parameter each: gets the transactions that were not committed before.
+    /// - Parameter each: is called with each newly committed transaction.
     mutating func commit(through zxid: Zxid, each: (Proposal) -> Void) {
         committedThrough = max(committedThrough, zxid)
         while let proposal = uncommitted.popFirst(where: { [committedThrough] in $0.zxid <= committedThrough }) {
@@ -63,7 +64,8 @@ struct ReplicatedLog: Sendable {
         }
     }
 
-    /// A transaction has been applied on top of a leader's snapshot, with which it will reach the disk.
+    /// Records a transaction that was applied on top of a leader's snapshot. It reaches the disk as part of that
+    /// snapshot.
     mutating func appendToSnapshot(_ proposal: Proposal) {
         end(at: proposal.zxid)
         recent.append(proposal)
@@ -74,7 +76,7 @@ struct ReplicatedLog: Sendable {
         recent.truncate(to: zxid)
     }
 
-    /// Another history has taken its place.
+    /// Resets the log because the history was replaced by one that ends at `zxid`.
     mutating func replace(endingAt zxid: Zxid) {
         end(at: zxid)
         recent.removeAll(after: zxid)

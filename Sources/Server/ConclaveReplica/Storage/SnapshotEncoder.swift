@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveTree
 import ConclaveWire
 
-/// What a snapshot file holds in front of its nodes, and one node.
+/// Encodes the parts of a snapshot: its tables of sessions and ACLs, its nodes, and its end marker.
 package enum SnapshotEncoder {
-    /// Sessions and access control lists; the header is storage's.
+    /// Encodes the session and ACL tables. The storage layer writes the file header.
     package static func tables(_ plan: SnapshotPlan) -> [UInt8] {
         var writer = ByteWriter()
         SnapshotCodec.writeSessions(
@@ -14,7 +14,7 @@ package enum SnapshotEncoder {
         return writer.bytes
     }
 
-    /// What ends the stream of a snapshot to a learner, behind the nodes.
+    /// The end marker that follows the nodes when a snapshot is streamed to a learner.
     package static let streamEnd: [UInt8] = {
         var writer = ByteWriter()
         writer.writeBuffer([UInt8(ascii: "/")])

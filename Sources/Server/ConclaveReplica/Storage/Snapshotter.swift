@@ -4,50 +4,52 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Makes snapshots in parts that stall nobody: for the disk, and at the same time for learners that need the whole tree.
+/// Writes snapshots in small parts, so that the event loop never stalls. Each part goes to the disk and to any learners
+/// that need the whole tree.
 ///
 /// ```
 /// begin ─▶ part ─▶ part ─▶ … ─▶ the log has it all? ─▶ seal ─▶ check ─▶ check ─▶ … ─▶ finished
 ///                                                └─ of a leader's tree ─▶ install ─▶ the history is replaced
 /// ```
 struct Snapshotter: Sendable {
-    /// What a step has brought about.
+    /// The result of one step of a snapshot.
     enum Progress {
         case moved
-        /// What these learners are sent is exact at that zxid: what comes later waits for it.
+        /// A snapshot has begun for these learners. It is exact at the zxid, and later transactions must be sent after
+        /// it.
         case began([LinkID], Zxid)
         case sent([LinkID])
     }
 
     private struct Job: Sendable {
         let plan: SnapshotPlan
-        /// What comes in front of the nodes, as far as it has not been written.
+        /// The unwritten remainder of the session and ACL tables, which precede the nodes.
         var tables: ArraySlice<UInt8>
-        /// Learners, and what each was sent and has not taken.
+        /// The learners that receive the snapshot, each with the bytes still buffered on its connection.
         var readers: [(link: LinkID, unsentBytes: Int)]
         var isComplete = false
-        /// `false` if the disk has no room for it: then it goes to learners alone.
+        /// Whether the snapshot is written to disk. If the disk has no room, it goes only to learners.
         var isKept = true
-        /// Storage owes a report.
+        /// Whether a storage request for this snapshot is outstanding.
         var isStorageBusy = true
     }
 
     var isDue: Bool
     var logSize: LogSizeLimit
-    /// The next snapshot, or the one being made, takes the place of the history.
+    /// Whether the next or current snapshot replaces the whole history on disk.
     private(set) var replacesHistory = false
-    /// Until when snapshots wait for room on the disk.
+    /// The time before which no snapshot is retried after the disk had no room.
     private(set) var notBefore = Instant.start
     private let rules: StorageRules
-    /// A start must read this much of a new snapshot's size before one is worth it. Servers differ in that, so that they do not
-    /// write theirs at the same time.
+    /// A new snapshot is worthwhile once the last snapshot and the log after it exceed this percentage of the tree's
+    /// size. The value varies by server id, so that servers do not all snapshot at once.
     private let worthPercent: Int
     private var job: Job?
-    /// Tells reports about this job from those about others, which were given up.
+    /// The current job's number, which distinguishes its storage reports from those of abandoned jobs.
     private var serial = 0
-    /// Learners that wait for one to begin.
+    /// The learners that wait for the next snapshot to begin.
     private var waiters: [LinkID] = []
-    /// What the next start would have to replay, and to read: the last snapshot and the log after it.
+    /// The work for a restart: the transactions to replay, and the sizes of the last snapshot and of the log after it.
     private var transactionsToReplay: Int
     private var snapshotBytes: Int
     private var logBytes = 0
@@ -57,21 +59,22 @@ struct Snapshotter: Sendable {
         worthPercent = 140 + 5 * Int(server.rawValue.magnitude % 5)
         logSize = LogSizeLimit(rules)
         (transactionsToReplay, snapshotBytes) = (replayed, treeBytes)
-        // Tools and backups take the newest snapshot for what the server holds.
+        // Write a snapshot after any replay, because tools and backups treat the newest snapshot as the server's state.
         isDue = replayed > 0
     }
 
     var isRunning: Bool { job != nil }
-    /// Whether a server that ends writes one first.
+    /// Whether a restart would replay so many transactions that a snapshot at shutdown is worthwhile.
     var isWorthItAtTheEnd: Bool { transactionsToReplay > rules.replayLimit }
 
     func isWanted(now: Instant) -> Bool { !waiters.isEmpty || isDue && now >= notBefore }
 
-    // MARK: Causes
+    // MARK: Triggers
 
     mutating func logged(bytes: Int) { logBytes += bytes }
 
-    /// The log of a tree that only grows is hardly longer than its snapshot would be.
+    /// Decides after a log sync whether a snapshot is due. A tree that only grows gains little from one, because its
+    /// log is hardly larger than the snapshot would be.
     mutating func synced(replay: Int, isDue: Bool, treeBytes: Int) {
         transactionsToReplay = replay
         guard job == nil, isDue || logBytes > logSize.bytes(treeBytes: treeBytes) else { return }
@@ -84,7 +87,7 @@ struct Snapshotter: Sendable {
 
     mutating func send(to link: LinkID) { waiters.append(link) }
 
-    /// A learner has taken what it was sent.
+    /// Records that a learner's connection has drained.
     mutating func drained(_ link: LinkID) {
         if let index = job?.readers.firstIndex(where: { $0.link == link }) { job?.readers[index].unsentBytes = 0 }
     }
@@ -112,7 +115,8 @@ struct Snapshotter: Sendable {
     ) -> Progress? {
         guard job?.isStorageBusy == false, let job else { return nil }
         if job.isComplete {
-            // What it holds is committed, and may still be on its way to this server's own log.
+            // The snapshot may contain committed transactions that the local log has not synced yet, so wait for the
+            // log.
             guard replacesHistory || log.isDurable(job.plan.zxid) else { return nil }
             let digest = job.plan.digest.map { (zxid: job.plan.digestZxid, digest: $0) }
             request(
@@ -125,7 +129,7 @@ struct Snapshotter: Sendable {
             cancel(&tree)
             return .moved
         }
-        // Without a disk that sets the pace the learners do.
+        // If no disk writes pace the snapshot, wait until every learner's connection has drained completely.
         guard job.readers.allSatisfy({ $0.unsentBytes <= (job.isKept ? rules.unsentBytes : 0) }) else { return nil }
         let (bytes, hasMore) = nextPart(&tree)
         let links = job.readers.map(\.link)
@@ -138,7 +142,7 @@ struct Snapshotter: Sendable {
         return .sent(links)
     }
 
-    /// - Returns: whether the tree now stands on disk in place of the history.
+    /// Handles storage's report on a snapshot step. Returns whether the snapshot has now replaced the history on disk.
     mutating func stored(
         _ report: SnapshotReport, serial: Int, now: Instant, _ tree: inout DataTree, _ storage: inout StorageScheduler,
         _ actions: inout [ReplicaAction]
@@ -158,7 +162,8 @@ struct Snapshotter: Sendable {
             notBefore = now.advanced(byMilliseconds: wait)
             job?.isKept = false
             if replacesHistory { cancel(&tree) } else { isDue = true }
-            // The old history is whole, and the next start catches up anew.
+            // At shutdown the replacement can be dropped, because the old history is intact and the server catches up
+            // again after a restart.
             if storage.isStopping, exchange(&replacesHistory, with: false) { storage.dropSteps() }
         case .finished:
             job = nil
@@ -171,7 +176,7 @@ struct Snapshotter: Sendable {
         return false
     }
 
-    /// The tree that is being written has been given up.
+    /// Abandons the snapshot in progress, because its tree is being replaced.
     mutating func abandon(_ storage: inout StorageScheduler) {
         if job.take() != nil { storage.request(.snapshot(.abandon, serial: serial)) }
     }
@@ -181,7 +186,8 @@ struct Snapshotter: Sendable {
         storage.request(replacesHistory ? .receivedSnapshot(step, serial: serial) : .snapshot(step, serial: serial))
     }
 
-    /// Sessions and ACLs first, which may be as long as the nodes, then those.
+    /// Encodes the next part. The session and ACL tables come first, and are sliced too because they can be as large as
+    /// the nodes.
     private mutating func nextPart(_ tree: inout DataTree) -> (bytes: [UInt8], hasMore: Bool) {
         guard let tables = job?.tables, !tables.isEmpty else {
             var writer = ByteWriter(capacity: rules.sliceBytes + 4096)
@@ -191,12 +197,12 @@ struct Snapshotter: Sendable {
             return (writer.bytes, hasMore)
         }
         let rest = tables.dropFirst(rules.sliceBytes)
-        // An empty slice would keep the memory.
+        // Use a new empty array, because an empty slice would retain the whole buffer.
         job?.tables = rest.isEmpty ? [] : rest
         return (Array(tables.prefix(rules.sliceBytes)), true)
     }
 
-    /// The end of a snapshot that nobody keeps here.
+    /// Ends a snapshot that is not being written to disk.
     private mutating func cancel(_ tree: inout DataTree) {
         job = nil
         tree.cancelSnapshot()
@@ -204,6 +210,6 @@ struct Snapshotter: Sendable {
 }
 
 extension DataTree {
-    /// How long a snapshot of the nodes would be, about: it holds 84 bytes of a node besides path and data.
+    /// The approximate size of the nodes in a snapshot. Each node takes 84 bytes besides its path and data.
     var snapshotBytes: Int { approximateDataSize + nodeCount * 84 }
 }

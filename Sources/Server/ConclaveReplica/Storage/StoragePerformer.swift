@@ -4,7 +4,8 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Does what a ``ReplicaMachine`` requests of storage. Blocks, and so lives on a thread of its own: one for each lane.
+/// Performs the storage requests of a ``ReplicaMachine``. Its calls block, so the log and the background jobs each have
+/// a performer on a separate thread.
 package struct StoragePerformer<D: Disk> {
     package var store: Store<D>
     private let treeOptions: TreeOptions
@@ -12,7 +13,7 @@ package struct StoragePerformer<D: Disk> {
     private let rules: StorageRules
     private var bytesUntilMeasurement = 0
 
-    /// - Parameter store: recovered.
+    /// - Parameter store: a store that has completed recovery.
     package init(_ store: Store<D>, for replica: borrowing ReplicaMachine) {
         self.store = store
         treeOptions = replica.tree.options
@@ -20,15 +21,15 @@ package struct StoragePerformer<D: Disk> {
         rules = replica.member.storage.rules
     }
 
-    /// One that does the background jobs beside this one.
+    /// Returns a second performer, which runs background jobs concurrently with this one.
     package func forBackgroundJobs(on disk: D) -> StoragePerformer {
         var other = self
         other.store = store.companion(on: disk)
         return other
     }
 
-    /// - Returns: what is to be reported; `nil` for nothing.
-    /// - Throws: an error after which the server must end.
+    /// - Returns: the report for the machine; `nil` if the request has none.
+    /// - Throws: a storage error, after which the server must stop.
     package mutating func perform(_ request: StorageRequest) throws(StorageError) -> StorageReport? {
         switch request {
         case .append(let batch):
@@ -121,33 +122,33 @@ package struct StoragePerformer<D: Disk> {
     }
 }
 
-/// How much storage is given at a time, and when it is left alone.
+/// The batch sizes for storage, and the policies for snapshots and purging.
 package struct StorageRules: Sendable {
-    /// Transactions that go with one sync.
+    /// The usual limit on transactions that share one sync.
     package var batchLimit = 1_000
-    /// How much of a snapshot is made at a time.
+    /// How many bytes of a snapshot are encoded in one step.
     package var sliceBytes = 256 << 10
-    /// How much of it is read back at a time: a millisecond or two.
+    /// How many bytes of a snapshot are read back for verification in one step, which takes a millisecond or two.
     package var checkedBytes = 1 << 20
     /// How much of the logs is read for a learner at a time.
     package var historyBytes = 1 << 20
-    /// A snapshot waits for a learner that has not taken so many bytes.
+    /// A snapshot pauses while more than this many bytes are buffered for a learner.
     package var unsentBytes = 4 << 20
     /// How often old files are removed; 0 for never.
     package var purgeMilliseconds: Int64 = 0
-    /// Whether they are removed after each snapshot.
+    /// Whether old files are purged after each snapshot.
     package var purgesAfterSnapshots = false
     /// How many snapshots a purge leaves.
     package var retainedSnapshots = 3
     /// While the disk has room, a log shorter than this causes no snapshot by its size.
     package var shortLogBytes = 64 << 20
-    /// Whether a snapshot that is due waits until it spares the next start about a third of its reading.
+    /// Whether a due snapshot is postponed until it would save a restart about a third of its reading.
     package var snapshotsInProportion = false
-    /// A server that ends writes a snapshot if its next start would have to replay more transactions.
+    /// At shutdown, the server writes a snapshot if a restart would have to replay more transactions than this.
     package var replayLimit = 10_000
-    /// How long a snapshot waits for room on the disk.
+    /// The retry interval for a snapshot that found no room on the disk.
     package var retryMilliseconds: Int64 = 60_000
-    /// The same for one that a leader has sent, without which the server cannot serve.
+    /// The retry interval for storing a leader's snapshot, without which the server cannot serve.
     package var urgentRetryMilliseconds: Int64 = 5_000
 
     package init() {}

@@ -4,38 +4,38 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What storage is to do. ``StoragePerformer`` does it.
+/// A request to storage, which ``StoragePerformer`` performs.
 ///
-/// There are two lanes, each with an order of its own: the log, and background jobs (``isBackground``), for which no write waits. No background job is
-/// under way while the history is cut, replaced or closed.
+/// Requests run in two ordered queues: one for the log, and one for background jobs (``isBackground``), which never
+/// delay writes. No background job runs while the history is truncated, replaced or closed.
 package enum StorageRequest: Sendable {
-    /// Write and sync.
+    /// Append the transactions to the log and sync it.
     case append([Proposal])
     case saveAcceptedEpoch(Int64)
     indirect case saveCurrentEpoch(Int64, nextHistory: HistoryRecord? = nil)
     indirect case saveHistory(HistoryRecord)
-    /// Note how far the history is committed. Nobody waits for it.
+    /// Record the committed zxid on disk. This request gets no report.
     case noteCommitted(Zxid)
-    /// Cut the history behind a transaction, or nowhere if it is `nil`, and read it again.
+    /// Truncate the history after the zxid, if one is given, and reload the tree from disk.
     case reload(cuttingTo: Zxid?)
     case readHistory(HistoryQuestion)
     case snapshot(SnapshotStep, serial: Int)
-    /// The same for a leader's tree, which takes the place of the own history.
+    /// Perform a step of writing a leader's snapshot, which replaces the local history.
     case receivedSnapshot(SnapshotStep, serial: Int)
-    /// A snapshot has begun: end the log file, and count anew.
+    /// Close the current log file and reset the counters for the next snapshot, because a snapshot has begun.
     case rollLog
-    /// Remove files that nobody needs any more.
+    /// Remove the old snapshots and logs that are no longer needed.
     case purge
-    /// Note that this server is not whole, and set damaged files aside.
+    /// Mark this server's data as incomplete, and move corrupt files aside.
     case beginHealing
-    /// Mend the logs with these entries, and read everything again.
+    /// Repair the corrupt ranges of the logs with these entries, and reload the tree.
     case fillHoles([LogHole], [Zxid: [UInt8]])
-    /// Look for entries that another server wants.
+    /// Find the log entries that another server needs for its repair.
     case findEntries([Zxid])
-    /// Nothing comes after this.
+    /// Close the store. This is the last request.
     case close
 
-    /// Every background job is answered with a report.
+    /// Whether the request runs in the background queue. Every such request gets a report.
     package var isBackground: Bool {
         switch self {
         case .readHistory, .snapshot, .purge, .findEntries: true
@@ -45,7 +45,7 @@ package enum StorageRequest: Sendable {
         }
     }
 
-    /// For the begin of a snapshot: how long its file will be, about.
+    /// The estimated file size and the job number, if this request begins a snapshot.
     package var neededRoom: (bytes: Int, serial: Int)? {
         switch self {
         case .snapshot(.begin(_, let bytes), let serial), .receivedSnapshot(.begin(_, let bytes), let serial):
@@ -57,20 +57,21 @@ package enum StorageRequest: Sendable {
 
 /// Steps of writing a snapshot.
 package enum SnapshotStep: Sendable {
-    /// - Parameter bytes: how long the file will be, about. If there is no room for that the snapshot waits: an error of storage ends the server.
+    /// - Parameter bytes: the estimated file size. Without that much free space the snapshot is postponed, because a
+    ///   failed write would stop the server.
     case begin(zxid: Zxid, bytes: Int)
     case write([UInt8])
-    /// Ends the file, which is then read back part by part.
+    /// Finish the file, which is then read back in parts to verify it.
     /// - Parameter logged: how far the log is durable.
     case seal(digest: (zxid: Zxid, digest: TreeDigest)?, logged: Zxid)
     case check
-    /// Ends it and puts it in place of the history.
+    /// Finish the file and replace the history on disk with it.
     case install(digest: (zxid: Zxid, digest: TreeDigest)?, keeping: Keeping?)
-    /// Gives it up.
+    /// Discard the unfinished snapshot.
     case abandon
 }
 
-/// What became of a request.
+/// The result of a ``StorageRequest``.
 package enum StorageReport: Sendable {
     /// - Parameter replay: how many transactions a start would have to replay now.
     /// - Parameter space: the space on the log's volume, if it has been measured for this batch.
@@ -78,20 +79,20 @@ package enum StorageReport: Sendable {
     case acceptedEpochSaved(Int64)
     case currentEpochSaved(Int64)
     case historySaved
-    /// The tree as the disk has it, with sentences for operators.
+    /// The tree that was reloaded from disk, with warnings for the log.
     indirect case reloaded(DataTree, [String])
-    /// The history cannot be cut there; nothing has changed.
+    /// The history cannot be truncated at the requested zxid, and nothing has changed.
     case notCut
-    /// `nil` if the logs do not tell.
+    /// The transactions that were read for a learner; `nil` if the logs cannot supply them.
     case historyRead(LinkID, [Proposal]?)
     case snapshot(SnapshotReport, serial: Int)
     case purged([String])
-    /// - Parameter aside: the folders into which files have gone.
+    /// - Parameter aside: the directories into which corrupt files were moved.
     case beganHealing(aside: [String])
     indirect case filledHoles(MemberData, DataTree)
     case foundEntries([RepairMessage.Entry])
 
-    /// Whether it answers a ``StorageStep``.
+    /// Whether this report completes a ``StorageStep``.
     var endsStep: Bool {
         switch self {
         case .appended, .acceptedEpochSaved, .currentEpochSaved, .historySaved, .reloaded, .notCut, .beganHealing,
@@ -104,11 +105,11 @@ package enum StorageReport: Sendable {
 
 package enum SnapshotReport: Sendable {
     case begun
-    /// The next part may come.
+    /// A part has been written, and storage is ready for the next.
     case written
-    /// It has not begun, for want of what the text says.
+    /// The snapshot has not begun. The text says what is lacking, such as disk space.
     case postponed(String)
-    /// The next part is to be read back.
+    /// Verification is not finished, so another `check` step is needed.
     case unchecked
     case finished
     case installed
@@ -121,6 +122,6 @@ package struct HistoryQuestion: Sendable {
     package let after: Zxid
     package let through: Zxid
     package let isFirst: Bool
-    /// What a snapshot would take instead.
+    /// The estimated size of a snapshot, which is sent instead if the logs are too large.
     package let treeBytes: Int
 }

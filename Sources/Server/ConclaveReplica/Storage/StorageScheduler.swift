@@ -4,15 +4,15 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What is to become of the own history, in the order in which it was decided.
+/// A change to the history on disk. Steps are performed in the order in which they were queued.
 package enum StorageStep: Sendable {
     case append(Proposal)
     case saveAcceptedEpoch(Int64)
     indirect case saveCurrentEpoch(Int64, nextHistory: HistoryRecord? = nil)
     indirect case saveHistory(HistoryRecord)
-    /// Cut it after a transaction, if one is given, and read it again.
+    /// Truncate the history after the zxid, if one is given, and reload the tree.
     case reload(cuttingTo: Zxid?)
-    /// The tree takes its place, as a snapshot.
+    /// Replace the history on disk with a snapshot of the tree in memory.
     case replaceHistory
     case beginHealing
     case fillHoles([LogHole], [Zxid: [UInt8]])
@@ -25,15 +25,16 @@ package enum StorageStep: Sendable {
     }
 }
 
-/// Decides what the disk does when.
+/// Schedules a server's disk work.
 ///
-/// Steps go one at a time, and consecutive transactions together, so that one sync serves them all (group commit). Background jobs
-/// run beside them, one of each kind at a time, and never while the history is cut, replaced or closed.
+/// Steps run one at a time, and consecutive transactions share one sync (group commit). Background jobs run
+/// concurrently with steps, one of each kind at a time, and never while the history is truncated, replaced or closed.
 struct StorageScheduler: Sendable {
     let rules: StorageRules
     /// The transactions that are not synced yet.
     private(set) var backlog = DiskBacklog()
-    /// When storage was given the short write that it is busy with; `nil` if there is none.
+    /// When the current write of log entries or metadata began; `nil` if storage is idle or busy with a long step such
+    /// as a reload.
     private(set) var writesSince: Instant?
     /// How long the slowest of the recent writes took. It fades by a sixteenth with each faster write, and by half for
     /// every five seconds that the disk was idle before that write.
@@ -42,26 +43,29 @@ struct StorageScheduler: Sendable {
     private(set) var isStopping = false
     private(set) var isClosed = false
 
-    /// What storage was not given yet: transactions, and the other steps with the number of transactions before each.
+    /// The queued transactions, and the other queued steps, each with the number of transactions that precede it.
     private var proposals = RingBuffer<Proposal>()
     private var steps = RingBuffer<(after: Int, step: StorageStep)>()
     private var dispatchedProposals = 0
-    /// The batch that storage is writing. Its memory serves the next, if storage has let go of it when it reports.
+    /// The batch being written, and a spare array. The buffer is reused if storage has released it by the time it
+    /// reports.
     private var batches: (given: [Proposal], spare: [Proposal]) = ([], [])
     private var isBusy = false
-    /// How many steps change the history, and whether the one under way is among them.
+    /// The number of unfinished steps that reload or replace the history. `isChanging` says whether the running step is
+    /// one of them.
     private var changes = 0
     private var isChanging = false
     private var requests: [StorageRequest] = []
 
-    /// Asked for and not reported.
+    /// The number of background jobs that have been requested and have not reported yet.
     private var backgroundJobs = 0
     private var nextPurge: Instant
     private var purge = (isDue: false, isRunning: false)
-    /// There may be any number of learners, strangers included, and the disk has others to serve.
+    /// The queued log reads for learners. They run one at a time, because any number of learners, even unlisted ones,
+    /// could otherwise monopolise the disk.
     private var historyQuestions: [HistoryQuestion] = []
     private var isReadingHistory = false
-    /// Entries that other servers want for their repair, one question each; storage works on the first.
+    /// Other servers' requests for log entries to repair with, at most one per server. Storage works on the first.
     private var searches: [(server: ServerID, zxids: [Zxid])] = []
     private var isSearching = false
 
@@ -70,11 +74,11 @@ struct StorageScheduler: Sendable {
         nextPurge = now
     }
 
-    /// All steps are done.
+    /// Whether all steps are finished.
     var isIdle: Bool { !isBusy && waitingCount == 0 }
-    /// Background jobs too.
+    /// Whether all steps and all background jobs are finished.
     var isAtRest: Bool { isIdle && backgroundJobs == 0 }
-    /// How the history ends is not known before storage has done what it was asked for.
+    /// Whether a step that reloads or replaces the history is pending, so that the last zxid is not known yet.
     var changesHistory: Bool { changes > 0 }
     var isAboutToChangeHistory: Bool {
         changes > 0 && proposalsInFront == 0 && steps.first?.step.changesHistory == true
@@ -101,7 +105,7 @@ struct StorageScheduler: Sendable {
         proposals.append(proposal)
     }
 
-    /// Any step but a transaction.
+    /// Queues a step other than a transaction.
     mutating func add(_ step: StorageStep) {
         if step.changesHistory { changes += 1 }
         let place = dispatchedProposals + proposals.count
@@ -113,7 +117,8 @@ struct StorageScheduler: Sendable {
     /// What ``dispatch(now:)`` has begun.
     enum Dispatched { case request, replacement }
 
-    /// Gives storage the next step, if it may have one. A replacement of the history is for the ``Snapshotter`` to carry out.
+    /// Starts the next step if storage is ready. If the result is `.replacement`, the caller must have the
+    /// ``Snapshotter`` perform it.
     mutating func dispatch(now: Instant) -> Dispatched? {
         guard !isBusy, waitingCount > 0 else { return nil }
         let changesHistory = isAboutToChangeHistory
@@ -133,7 +138,8 @@ struct StorageScheduler: Sendable {
         return .request
     }
 
-    /// More than the limit if so many have piled up that a slow disk would never catch up.
+    /// Removes the next batch of transactions. The batch exceeds the usual limit if the backlog is so large that a slow
+    /// disk would otherwise never catch up.
     private mutating func takeBatch() -> [Proposal] {
         let count = min(proposalsInFront, max(rules.batchLimit, waitingCount / 8))
         var batch = exchange(&batches.spare, with: [])
@@ -161,15 +167,15 @@ struct StorageScheduler: Sendable {
 
     mutating func synced(through zxid: Zxid) { backlog.synced(through: zxid) }
 
-    /// Gives up the step under way and all after it.
+    /// Abandons the running step and all queued steps.
     mutating func dropSteps() {
         stepDone()
         (proposals, steps, changes) = (RingBuffer(), RingBuffer(), 0)
     }
 
-    // MARK: Beside the steps
+    // MARK: Background jobs
 
-    /// Asks for something at once.
+    /// Issues a request immediately, bypassing the queue of steps.
     mutating func request(_ request: StorageRequest) {
         if request.isBackground { backgroundJobs += 1 }
         requests.append(request)
@@ -189,7 +195,7 @@ struct StorageScheduler: Sendable {
         readNextHistory()
     }
 
-    /// - Parameter link: `nil` for all.
+    /// Drops the queued log reads for one learner, or for all learners if `link` is `nil`.
     mutating func forgetHistoryQuestions(of link: LinkID?) {
         historyQuestions.removeAll { link == nil || $0.link == link }
     }
@@ -204,7 +210,7 @@ struct StorageScheduler: Sendable {
         if !searches.contains(where: { $0.server == server }) { searches.append((server, zxids)) }
     }
 
-    /// - Returns: who has asked.
+    /// Completes the current search for log entries, and returns the server that requested it.
     mutating func searched() -> ServerID {
         (backgroundJobs, isSearching) = (backgroundJobs - 1, false)
         return searches.removeFirst().server
@@ -223,7 +229,7 @@ struct StorageScheduler: Sendable {
 
     mutating func purged() { (backgroundJobs, purge.isRunning) = (backgroundJobs - 1, false) }
 
-    /// - Parameter mayPurge: whether nobody needs old files at the moment.
+    /// - Parameter mayPurge: `false` while old files may still be needed.
     mutating func startBackgroundJobs(mayPurge: Bool) {
         guard !isStopping, !changesHistory else { return }
         if mayPurge, purge.isDue, !purge.isRunning {
@@ -233,11 +239,11 @@ struct StorageScheduler: Sendable {
         if !searches.isEmpty, !exchange(&isSearching, with: true) { request(.findEntries(searches[0].zxids)) }
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
     mutating func stop() { isStopping = true }
 
-    /// The last request.
+    /// Asks storage to close. No request may follow.
     mutating func close() {
         isClosed = true
         request(.close)

@@ -3,7 +3,7 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// A tree as the slices of a snapshot.
+/// Encodes a whole tree as a snapshot, one slice at a time.
 package struct TreeSnapshot: SnapshotBody {
     package private(set) var tree: DataTree
     private var hasBegun = false

@@ -2,9 +2,9 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 
-/// How a server takes part in an ensemble: who belongs to it, which of them this server is, and its limits.
+/// A server's ensemble settings: the members, this server's id, and the limits.
 ///
-/// Every property names the key of Apache ZooKeeper's configuration file that sets it, and its default.
+/// Each property names the key of Apache ZooKeeper's configuration file that sets it, followed by its default.
 package struct EnsembleSettings: Sendable {
     private static let defaults = EnsembleOptions(myID: ServerID(rawValue: 0))
 
@@ -12,57 +12,57 @@ package struct EnsembleSettings: Sendable {
 
     /// The ensemble as the files list it; a newer one may be in the data. Keys `server.N`, `group.N`, `weight.N`.
     package var configuration: EnsembleConfiguration
-    /// A change that was proposed, and perhaps committed, when the server last went down: `<file>.dynamic.next`. Always
-    /// newer than ``configuration``.
+    /// A configuration that was proposed, and perhaps committed, before the server last stopped. It comes from
+    /// `<file>.dynamic.next`, and is always newer than ``configuration``.
     package var pending: EnsembleConfiguration?
     /// Which of the members this server is; `nil` until ``ServerConfiguration/identify(as:)``. File `myid`.
     package var myID: ServerID?
     /// How the members prove who they are. Keys `sslQuorum`, `quorum.auth.…` and others.
     var security = PeerSecuritySettings()
-    /// What the file says about this server's role; what the list says counts. Key `peerType`, none.
+    /// The role that the file declares for this server. The server list takes precedence. Key `peerType`, none.
     package var expectedRole: EnsembleMember.Role?
-    /// Whether this server has a port for clients: neither the list nor `clientPort` has to name one.
+    /// Whether this server has a client port. Both the server list and `clientPort` may omit it.
     package var servesClients = true
-    /// Whether a single voter may stand alone. Key `standaloneEnabled`, `true`.
+    /// Whether a single voter runs as a standalone server. Key `standaloneEnabled`, `true`.
     package var standaloneEnabled = true
     /// Whether the ensemble can be changed while it runs. Key `reconfigEnabled`, `false`.
     package var reconfigEnabled = defaults.reconfigEnabled
     /// Whether this server serves clients itself while it leads. Key `leaderServes`, `yes`.
     package var leaderServesClients = ServerOptions().leaderServesClients
-    /// Whether sessions stay on the server that the client is connected to: they cost no transaction, own no ephemeral
-    /// nodes and end when the client goes to another server. All servers should have the same. Key
+    /// Whether sessions are local to the client's server. Local sessions cost no transaction, own no ephemeral nodes,
+    /// and end when the client moves to another server. All servers should use the same value. Key
     /// `localSessionsEnabled`, `false`.
     package var localSessionsEnabled = ServerOptions().localSessions
-    /// Whether such a session becomes a global one when it creates an ephemeral node. Key
-    /// `localSessionsUpgradingEnabled`, `false`.
+    /// Whether a local session becomes global when it creates an ephemeral node. Key `localSessionsUpgradingEnabled`,
+    /// `false`.
     package var localSessionsUpgradingEnabled = ServerOptions().upgradesLocalSessions
-    /// Whether a server that has looked for a leader for two seconds, or a tick if that is longer, lets clients read
-    /// that ask for it. The word `isro` is then always answered. Key `readonlymode.enabled`, `false`; Apache's servers
-    /// take it only as a property of their JVM.
+    /// Whether a server serves read-only clients after two seconds without a leader, or after a tick if that is longer.
+    /// The four-letter word `isro` is then always answered. Key `readonlymode.enabled`, `false`; Apache's servers
+    /// accept it only as a JVM property.
     package var readOnlyModeEnabled = ServerOptions().readOnlyMode
 
     // MARK: Limits
 
-    /// Ticks for finding each other and catching up. Key `initLimit`, required.
+    /// The number of ticks that learners have to connect to the leader and catch up. Key `initLimit`, required.
     package var initLimitTicks = 0
     /// Ticks without a sign of life before a connection counts as dead. Key `syncLimit`, required.
     package var syncLimitTicks = 0
     /// Ticks that a learner tries to reach its leader; `nil` for ``initLimitTicks``. Key `connectToLearnerMasterLimit`.
     package var connectToLeaderLimitTicks: Int?
-    /// What a packet between servers may have beyond the longest frame of a client, in bytes; `nil` for as much again.
-    /// Key `jute.maxbuffer.extrasize`.
+    /// By how many bytes a packet between servers may exceed the largest client frame; `nil` allows twice that frame's
+    /// size in total. Key `jute.maxbuffer.extrasize`.
     package var extraPacketBytes: Int?
 
     // MARK: Connections between servers
 
-    /// The port at which followers serve observers, which try them before the leader; `nil` for neither. Key
+    /// The port on which followers serve observers, which try it before the leader; `nil` disables that. Key
     /// `observerMasterPort`, 0 for `nil`.
     package var observerPort: Int?
     /// Whether the ports for other servers are opened on all addresses instead of the listed ones. Key
     /// `quorumListenOnAllIPs`, `false`.
     package var listensOnAllAddresses = false
-    /// How often a server whose own address is not known yet, or not this machine's, tries to listen there again, a second apart; 0
-    /// for ever. Key `electionPortBindRetry`, 30 (Apache: 3).
+    /// How many times, a second apart, the server tries to bind its own address while that is unresolvable or not
+    /// local; 0 means forever. Key `electionPortBindRetry`, 30 (Apache: 3).
     package var addressTries = 30
     /// How long connecting to another server may take. Key `cnxTimeout`, 5000.
     package var connectTimeoutMilliseconds = Int(defaults.connectTimeoutMilliseconds)
@@ -78,16 +78,18 @@ package struct EnsembleSettings: Sendable {
 
     /// After how long a leader that hangs is replaced; 0 for ``syncLimitTicks``. Key `conclave.leaderTimeout`, 800.
     package var leaderTimeoutMilliseconds = Int(defaults.leaderTimeoutMilliseconds)
-    /// For how long a leader answers syncs without asking its followers; 0 for not at all. Key `conclave.leaseTime`, 20.
+    /// For how long a leader answers syncs without asking its followers; 0 for not at all. Key `conclave.leaseTime`,
+    /// 20.
     package var leaseMilliseconds = Int(defaults.leaseMilliseconds)
-    /// The wait before a vote is sent again, at first. Key `fastleader.minNotificationInterval`, 200.
+    /// The initial interval at which a vote is resent. Key `fastleader.minNotificationInterval`, 200.
     package var minimumNotificationMilliseconds = Int(defaults.electionMinimumMilliseconds)
-    /// The longest such wait. Key `fastleader.maxNotificationInterval`, 60,000.
+    /// The longest interval at which a vote is resent. Key `fastleader.maxNotificationInterval`, 60,000.
     package var maximumNotificationMilliseconds = Int(defaults.electionMaximumMilliseconds)
-    /// How long a leader whose epoch is open waits although voters look for a leader; -1 for as long as
-    /// ``initLimitTicks`` allows, as Apache's does by default. Key `leader.maxTimeToWaitForEpoch`, 1000.
+    /// How long a new leader without a quorum tolerates voters that keep looking for a leader; -1 means
+    /// ``initLimitTicks``, which is Apache's default. Key `leader.maxTimeToWaitForEpoch`, 1000.
     package var epochWaitMilliseconds = Int(defaults.maximumWaitForEpochMilliseconds)
-    /// Whether empty servers begin a history only when they have heard every voter. `CONCLAVE_MY_ID=ordinal` sets it.
+    /// Whether empty servers bootstrap an ensemble only after hearing from every voter. `CONCLAVE_MY_ID=ordinal` sets
+    /// it.
     var beginsWithAllVoters = false
 
     // MARK: Catching up
@@ -108,13 +110,13 @@ package struct EnsembleSettings: Sendable {
 
     // MARK: Origin
 
-    /// The file that all of this came from; `nil` if it came from none, and changes are not written anywhere.
+    /// The files from which these settings were read. If this is `nil`, reconfigurations are not written to any file.
     package var files: ConfigurationFiles?
-    /// Where keys stand, as `file:line`, for messages.
+    /// The location of each key as `file:line`, for error messages.
     var places: [String: String] = [:]
-    /// The member whose line has been taken over into the rest of the configuration.
+    /// The member whose `server.N` line has already been applied to the rest of the server's configuration.
     var settledID: ServerID?
-    /// Whether the configuration's port and address for clients were chosen, so that the list must not contradict them.
+    /// Whether the client port and address were set explicitly, in which case the server list must not contradict them.
     var isChosen = (clientPort: true, clientAddress: false)
 
     package init(configuration: EnsembleConfiguration, myID: ServerID? = nil) {
@@ -122,19 +124,20 @@ package struct EnsembleSettings: Sendable {
         self.myID = myID
     }
 
-    /// `file:line: ` of a key, or nothing.
+    /// Returns the prefix `file:line: ` for a message about a key, or an empty string if the location is unknown.
     func place(of key: String) -> String { places[key].map { $0 + ": " } ?? "" }
 }
 
 extension EnsembleSettings {
-    /// This server's line of the list.
+    /// This server's entry in the server list.
     package var me: EnsembleMember? { myID.flatMap(configuration.member) }
 
-    /// Where this server listens for other servers, hosts without brackets; empty until it is known which one it is.
+    /// The addresses on which this server listens for other servers, with IPv6 hosts unbracketed. The list is empty
+    /// until the server's id is known.
     package var listeningAddresses: [EnsembleMember.Address] {
         guard let me else { return [] }
         guard listensOnAllAddresses else { return me.addresses }
-        // One per pair of ports: several addresses may share them.
+        // Listen only once for each pair of ports, which several addresses may share.
         var all: [EnsembleMember.Address] = []
         for address in me.addresses {
             let host = address.host.utf8.contains(UInt8(ascii: ":")) ? "::" : "0.0.0.0"
@@ -145,7 +148,7 @@ extension EnsembleSettings {
         return all
     }
 
-    /// What the machines need to know.
+    /// Returns the options for the consensus machines.
     ///
     /// - Parameter maximumFrameBytes: the longest frame of a client, which packets between servers must be able to
     ///   carry.
@@ -172,7 +175,7 @@ extension EnsembleSettings {
         options.connectRetryMilliseconds = Int64(connectRetryMilliseconds)
         let sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: extraPacketBytes)
         options.maximumPacketBytes = sizes.packetBytes
-        // The longest transaction must reach every learner, with some room for those in front of it.
+        // A learner's queue must hold the largest transaction, with room for the transactions ahead of it.
         options.learnerQueueBytes = max(options.learnerQueueBytes, 4 * sizes.transactionBytes)
         return options
     }

@@ -10,7 +10,7 @@ import ConclaveReplica
 public struct ServerConfiguration: Sendable {
     private static let defaults = ServerOptions()
 
-    // MARK: Places
+    // MARK: Directories and addresses
 
     /// Where snapshots are kept. Key `dataDir`, required.
     public var dataDirectory: String
@@ -31,20 +31,20 @@ public struct ServerConfiguration: Sendable {
 
     /// The unit of session expiry, in milliseconds, at least 1. Key `tickTime`, 3000.
     public var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
-    /// The shortest session time-out a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
+    /// The shortest session timeout a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
     public var minimumSessionTimeoutMilliseconds: Int?
-    /// The longest session time-out a client gets, in milliseconds; `nil` for 20 ticks. Key `maxSessionTimeout`.
+    /// The longest session timeout a client gets, in milliseconds; `nil` for 20 ticks. Key `maxSessionTimeout`.
     public var maximumSessionTimeoutMilliseconds: Int?
     /// How long a connection may stay without a session, in milliseconds. Key `nio.sessionlessCnxnTimeout`, 10,000.
     public var sessionlessTimeoutMilliseconds = Int(defaults.sessionlessTimeoutMilliseconds)
 
     // MARK: Limits
 
-    /// Connections from one address; 0 for no limit. Key `maxClientCnxns`, 60.
+    /// The limit on connections from one address; 0 for no limit. Key `maxClientCnxns`, 60.
     public var maximumConnectionsPerAddress = 60
-    /// Connections in all; 0 for as many as there are file descriptors. Key `maxCnxns`, 0.
+    /// The limit on all connections; 0 for as many as there are file descriptors. Key `maxCnxns`, 0.
     public var maximumConnections = 0
-    /// Sessions in all, those that are not connected at the moment included. Key `conclave.maxSessions`, 4,000,000.
+    /// The limit on all sessions, including disconnected ones. Key `conclave.maxSessions`, 4,000,000.
     public var maximumSessions = defaults.sessionLimit
     /// Paths that one connection may watch; 0 for as many as ``maximumWatchBytesPerConnection`` allows. Key
     /// `conclave.maxWatchesPerConnection`, 0.
@@ -52,42 +52,45 @@ public struct ServerConfiguration: Sendable {
     /// Memory for the watches of one connection, in bytes: each counts its path and 200 bytes. Key
     /// `conclave.maxWatchBytesPerConnection`, 256 MiB.
     public var maximumWatchBytesPerConnection = Limits.watchBytesPerConnection.value
-    /// Memory for all watches, in bytes, counted in the same way. Key `conclave.maxWatchBytes`, 2 GiB.
+    /// The memory limit for all watches, in bytes. Each watch counts as its path plus 200 bytes. Key
+    /// `conclave.maxWatchBytes`, 2 GiB.
     public var maximumWatchBytes = Limits.watchBytes.value
     /// Operations in one multi; 0 for as many as fit into ``maximumFrameBytes``. Key `conclave.maxMultiOperations`, 0.
     public var maximumMultiOperations = 0
     /// Bytes of events waiting for one connection that does not read; beyond it the connection is closed. Key
     /// `conclave.maxOutputBytesPerConnection`, 64 MiB.
     public var maximumOutputBytesPerConnection = defaults.outputLimitBytes
-    /// Requests under way in the whole server; while there are more, connections are not read. Key
+    /// The number of requests in progress at which the server holds back clients that already wait for a reply. Key
     /// `globalOutstandingLimit`, 1000.
     public var outstandingRequestLimit = defaults.backPressure.outstandingLimit
-    /// Requests under way above which nobody's are taken; 0 for no such rule. Key `request_throttle_max_requests`, 0.
+    /// The number of requests in progress at which the throttle holds back all clients; 0 disables the throttle. Key
+    /// `request_throttle_max_requests`, 0.
     package var requestsInProgress = defaults.backPressure.requestsInProgress
-    /// Milliseconds that a request may wait for that before it is refused; 0 for any time. Key `throttled_op_wait_time`, 0.
+    /// How long the throttle may hold a request before it is refused; 0 for no limit. Key `throttled_op_wait_time`, 0.
     package var longestWaitMilliseconds = Int(defaults.backPressure.longestWaitMilliseconds)
-    /// Whether a connection ends whose request has waited longer for that than its session may be silent. Keys
-    /// `request_stale_latency_check`, `false`, and `request_throttle_drop_stale`, `true`: it takes both.
+    /// Whether to close a connection whose request the throttle has held for longer than its session timeout. This
+    /// needs both keys: `request_stale_latency_check`, `false`, and `request_throttle_drop_stale`, `true`.
     package var checksLateRequests = defaults.backPressure.dropsLateRequests
     package var dropsLateRequests = true
-    /// How many clients may connect within a while. Keys `connection_throttle_…`.
+    /// The rate limit for connect requests. Keys `connection_throttle_…`.
     package var connectionThrottle = ThrottleOptions()
-    /// The longest request of a client, in bytes; answers may be longer. All servers of an ensemble should have the same. Key
-    /// `jute.maxbuffer`, 1,048,575.
+    /// The size limit for a client request, in bytes; replies may be larger. All servers of an ensemble should use the
+    /// same value. Key `jute.maxbuffer`, 1,048,575.
     public var maximumFrameBytes = Limits.request.value
 
     // MARK: Storage
 
-    /// Transactions between two snapshots: one is taken somewhere between half of it and all of it, at least 2. Key
-    /// `snapCount`, 100,000.
+    /// The number of transactions between snapshots, at least 2. A snapshot is due at a random point between half of
+    /// this number and the full number. Key `snapCount`, 100,000.
     public var snapshotEvery = 100_000 { didSet { snapshotsInProportion = false } }
-    /// Bytes of log between two snapshots in the same way; `nil` for no such limit. Key `snapSizeLimitInKb`, 4 GiB; 0
-    /// or less for `nil`.
+    /// The bytes of log between snapshots, randomised like ``snapshotEvery``; `nil` for no such limit. Key
+    /// `snapSizeLimitInKb`, 4 GiB; 0 or less for `nil`.
     public var snapshotEveryBytes: Int64? = 4 << 30 { didSet { snapshotsInProportion = false } }
-    /// Whether a snapshot that is due by those two waits until it is worth writing: until the last snapshot and the log behind it
-    /// are about half as large again as the tree. `true` until one of the two is set.
+    /// Whether a due snapshot is postponed until the last snapshot and the log after it are about 1.5 times the size of
+    /// the tree. It is `true` until ``snapshotEvery`` or ``snapshotEveryBytes`` is set.
     public var snapshotsInProportion = true
-    /// How far a log file is reserved ahead, in bytes; 0 for not at all. Key `preAllocSize` (in KiB), 4 MiB (Apache: 64 MiB).
+    /// How many bytes of a log file are preallocated; 0 disables preallocation. Key `preAllocSize` (in KiB), 4 MiB
+    /// (Apache: 64 MiB).
     public var preallocateBytes: Int64 = 4 << 20
     /// The size at which a new log file is begun, in bytes; `nil` for only at snapshots.
     /// Key `txnLogSizeLimitInKb`, `nil`.
@@ -109,15 +112,15 @@ public struct ServerConfiguration: Sendable {
     public var trustsMissingSnapshot = false
     /// Whether missing directories are made. Key `datadir.autocreate`, `true`.
     public var createsDirectories = true
-    /// Whether a member of an ensemble that has no data votes as long as it hears of no history. Key `db.autocreate`, `true`.
+    /// Whether an empty member of an ensemble votes as long as it hears of no server with data. Key `db.autocreate`,
+    /// `true`.
     ///
-    /// That is how an ensemble begins. With `false` it has no vote until it has got the data from a leader. A file `initialize`
-    /// in its log directory lets it vote in any case.
+    /// This is how a new ensemble bootstraps. With `false`, the server does not vote until it has received the data
+    /// from a leader. A file named `initialize` in its log directory lets it vote in any case.
     public var createsDatabase = true
-    /// What a server that stands alone makes of the key `reconfigEnabled`, `false`: which of its two codes refuses a change of
-    /// the ensemble.
+    /// Selects the error code with which a standalone server refuses a reconfiguration. Key `reconfigEnabled`, `false`.
     package var isReconfigurationEnabled = defaults.reconfigEnabled
-    /// A sync that takes longer is reported; in milliseconds. Key `fsync.warningthresholdms`, 1000.
+    /// A disk sync that takes longer than this many milliseconds is reported. Key `fsync.warningthresholdms`, 1000.
     public var slowSyncMilliseconds = 1000
     /// Whether a digest of the tree is kept in logs and snapshots and checked against. Key `digest.enabled`, `true`.
     public var digestEnabled = defaults.digestEnabled
@@ -129,7 +132,7 @@ public struct ServerConfiguration: Sendable {
     /// How often containers and nodes with a time to live are looked at, in milliseconds. Key
     /// `znode.container.checkIntervalMs`, 60,000.
     public var containerCheckIntervalMilliseconds = Int(defaults.containerCheckMilliseconds)
-    /// The most such nodes removed in a minute. Key `znode.container.maxPerMinute`, 10,000.
+    /// The limit on container and TTL nodes that are removed per minute. Key `znode.container.maxPerMinute`, 10,000.
     public var containerMaximumPerMinute = defaults.containerDeletesPerMinute
     /// When to delete a container that never had a child, in milliseconds after its creation; 0 for never. Key
     /// `znode.container.maxNeverUsedIntervalMs`, 0.
@@ -147,29 +150,32 @@ public struct ServerConfiguration: Sendable {
     public var checksReadOnExistsAndEvents = defaults.existsRequiresRead
     /// Whether clients may authenticate with the scheme `digest`. Key `DigestAuthenticationProvider.enabled`, `true`.
     public var digestAuthenticationEnabled = defaults.digestAuthentication
-    /// How the scheme `digest` makes an id of a name and a password. Key `DigestAuthenticationProvider.digestAlg`, `SHA1`.
+    /// The hash function with which the `digest` scheme derives an id from a name and a password. Key
+    /// `DigestAuthenticationProvider.digestAlg`, `SHA1`.
     ///
-    /// All servers of an ensemble need the same one. Lists made with another one let nobody in.
+    /// All servers of an ensemble need the same function. ACL entries that were made with another function match no
+    /// client.
     public var digestAlgorithm = defaults.digestAlgorithm
-    /// `user:base64(hash of user:password)` of somebody who may do everything. Key
-    /// `DigestAuthenticationProvider.superDigest`, none.
+    /// The super user's id, as `user:base64(hash of user:password)`. Key `DigestAuthenticationProvider.superDigest`,
+    /// none.
     public var superDigest: String?
     /// The four-letter words that are answered. Key `4lw.commands.whitelist`: words separated by commas, or `*`; `srvr`
     /// is always among them.
     public var fourLetterWords = FourLetterWords.only([])
-    /// TLS, logins and the audit log; only a file sets them.
+    /// The settings for TLS, logins and the audit log. They can be set only through a configuration file.
     var security = SecuritySettings()
     var http = HTTPSettings()
 
     // MARK: Events
 
-    /// Hears what happens to the server, for logs and metrics: elections, snapshots, limits that were reached. No key; `nil`.
+    /// Receives the server's events, such as elections, snapshots and reached limits, for logs and metrics. It has no
+    /// key, and defaults to `nil`.
     ///
-    /// Called in order, one event at a time, in a task of its own: a slow log does not delay the server. A server that is 1,000
-    /// events ahead drops the oldest ones.
+    /// The handler is called in order, one event at a time, in its own task, so a slow handler does not delay the
+    /// server. If 1,000 events are waiting, the oldest are dropped.
     public var onEvent: (@Sendable (ServerEvent) -> Void)?
 
-    /// The time of day that is written into nodes, if it is not the machine's: for tests.
+    /// Replaces the wall clock for the timestamps of nodes, for tests.
     package var timeOfDay: (@Sendable () -> WallTime)?
 
     // MARK: Ensemble
@@ -183,7 +189,7 @@ public struct ServerConfiguration: Sendable {
         self.clientPort = clientPort
     }
 
-    /// A configuration for tests and demonstrations: a free port on loopback, session time-outs from a fifth of a
+    /// A configuration for tests and demonstrations: a free port on loopback, session timeouts from a fifth of a
     /// second to a minute, no limit on connections from one address.
     public static func temporary(dataDirectory: String) -> ServerConfiguration {
         var configuration = ServerConfiguration(dataDirectory: dataDirectory, clientPort: 0)
@@ -203,7 +209,7 @@ extension ServerConfiguration {
     /// Where transaction logs are kept.
     public var logDirectory: String { separateLogDirectory ?? dataDirectory }
 
-    /// The session time-outs that clients can get, in milliseconds; what they ask for is held within it.
+    /// The range of session timeouts, in milliseconds. A client's requested timeout is clamped to it.
     public var sessionTimeoutMilliseconds: ClosedRange<Int> {
         // A tick is at most a 32-bit number, so twenty of them cannot overflow; the wire carries 32 bits.
         let lowest = min(minimumSessionTimeoutMilliseconds ?? 2 * tickTimeMilliseconds, Int(Int32.max))
@@ -215,9 +221,9 @@ extension ServerConfiguration {
 extension ServerConfiguration {
     /// Which four-letter words a server answers.
     public enum FourLetterWords: Hashable, Sendable {
-        /// Every word that it knows.
+        /// The server answers every word that it knows.
         case all
-        /// These, and `srvr`.
+        /// The server answers only these words and `srvr`.
         case only(Set<String>)
 
         /// Whether a word is answered.

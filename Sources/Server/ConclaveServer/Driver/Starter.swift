@@ -8,7 +8,8 @@ import ConclaveTransport
 import ConclaveTree
 import Synchronization
 
-/// Builds a running server out of a configuration: data, machine, threads, listener. Blocks.
+/// Starts a server from its configuration: opens the sockets, recovers the data and starts the threads. Its calls
+/// block.
 enum Starter {
     struct Started: Sendable {
         let loop: EventLoop
@@ -17,19 +18,19 @@ enum Starter {
         let ending: Ending
         let port: Int
         let securePort: Int?
-        /// As it turned out to be, when the file of its number had been read.
+        /// The effective configuration, after the server's id was read from the `myid` file.
         let configuration: ServerConfiguration
         let warnings: [String]
         let roles: RoleBoard
         let gate: FaultGate
     }
 
-    /// What a start may be given beyond the configuration.
+    /// Optional hooks and resources that a caller can supply in addition to the configuration.
     struct Seams: Sendable {
         var log = ServerLog()
-        /// Sockets that listen already; `nil` to open those of the configuration.
+        /// Sockets that are already listening; `nil` to open the configured ones.
         var sockets: Sockets?
-        /// Hears of every change of role on any thread, and of the end, which is `nil`.
+        /// Called on any thread for every change of role, and with `nil` when the server stops.
         var onRole: @Sendable (ServingRole?) -> Void = { _ in }
         /// Ports of servers that this one is cut off from, for tests.
         var severed: Set<UInt16> = []
@@ -45,7 +46,7 @@ enum Starter {
             var configuration = configuration
             var warnings = try EnsembleStarter.identify(&configuration)
             var security = try ServerSecurity(configuration)
-            // The sockets first: a used port is found out before a large snapshot is read.
+            // Open the sockets first, so that a port in use is reported before a large snapshot is read.
             let sockets = if let opened { opened } else { try Sockets(configuration) }
             opened = sockets
             configuration.http.opened = sockets.http.ports
@@ -89,7 +90,8 @@ enum Starter {
         let locks = HeldLocks(data.locks)
         let ended: @Sendable (ZooKeeperError?) -> Void = { [log] error in
             log.finish()
-            // Whoever waits for the end may start another server on the directory at once.
+            // Release the directory locks before signalling the end, because a waiter may start another server there at
+            // once.
             locks.release()
             roles.end()
             ending.outcome.fire(error)
@@ -146,7 +148,7 @@ enum Starter {
         }
     }
 
-    /// Runs something on a loop and waits for it. Not on the loop itself.
+    /// Runs `body` on the event loop and waits for its result. It must not be called from that loop.
     private static func onLoop<R: Sendable>(
         _ loop: EventLoop, _ body: @escaping @Sendable () throws(SystemError) -> R
     ) throws(SystemError) -> R {
@@ -163,7 +165,7 @@ enum Starter {
     }
 }
 
-/// Keeps directories locked until it is told otherwise.
+/// Holds the locks on the data directories until `release()` is called.
 private final class HeldLocks: Sendable {
     private let locks: Mutex<[DirectoryLock]>
 
@@ -173,7 +175,7 @@ private final class HeldLocks: Sendable {
 }
 
 extension ServerConfiguration {
-    /// The part that the machine needs.
+    /// The options for the server's state machine.
     var serverOptions: ServerOptions {
         var options = ServerOptions()
         options.tickMilliseconds = Int64(tickTimeMilliseconds)

@@ -9,7 +9,7 @@ import ConclaveWire
 struct Member: Sendable {
     /// How long a server that found a digest mismatch at startup avoids being a candidate, so that servers starting
     /// with it can lead.
-    private static let doubtMilliseconds: Int64 = 2_000
+    private static let corruptStartDelayMilliseconds: Int64 = 2_000
     /// The longest time that a connecting client is kept waiting for a leader. With the default session timeout, a
     /// client gives up slightly later.
     private static let longestClientWaitMilliseconds: Int64 = 3_000
@@ -98,7 +98,8 @@ struct Member: Sendable {
     /// Source: ClientProtocol.md, section 12.
     mutating func serveReadOnly() {
         // If the election is already decided, the server will soon serve normally.
-        guard candidacy.decision == nil, !isHealing, !lineage.isWrong, lineage.alarm.rival == nil, !lineage.isSuperseded
+        guard candidacy.decision == nil, !isHealing, !lineage.isTreeCorrupt, lineage.alarm.rival == nil,
+            !lineage.isSuperseded
         else { return }
         serve(as: .readOnly, in: nil)
         actions.log(.warning, "serves read-only: there is no leader")
@@ -140,7 +141,7 @@ struct Member: Sendable {
     /// Stores the current epoch, now that this server has the history of that epoch's leader.
     /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
     mutating func adoptEpoch(_ epoch: Int64, trail: EpochTrail?) {
-        noteCompany(in: epoch)
+        recordSoleVoter(in: epoch)
         storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(lineage.changedRecord)))
         // The server is two syncs away from serving. A client that is turned away now could back off for longer.
         let wait = min(4 * storage.slowestSyncMilliseconds, Self.longestClientWaitMilliseconds)
@@ -155,7 +156,7 @@ struct Member: Sendable {
     var snapshotDeadline: Instant {
         if snapshots.isRunning { return .distantFuture }
         if snapshots.replacesHistory { return snapshots.notBefore }
-        guard snapshots.isDue, isTreeOnDisk, !storage.isStopping, !lineage.isWrong else { return .distantFuture }
+        guard snapshots.isDue, isTreeOnDisk, !storage.isStopping, !lineage.isTreeCorrupt else { return .distantFuture }
         return snapshots.notBefore
     }
 
@@ -167,10 +168,10 @@ struct Member: Sendable {
         if snapshots.replacesHistory {
             guard now >= snapshots.notBefore else { return nil }
         } else {
-            let isWanted = storage.isStopping ? isAtRest && snapshots.isWorthItAtTheEnd : snapshots.isWanted(now: now)
+            let isWanted = storage.isStopping ? isAtRest && snapshots.isDueAtShutdown : snapshots.isWanted(now: now)
             // Avoid a snapshot of a corrupt tree. Replaying the logs would reveal the corruption, and a snapshot would
             // hide it.
-            guard isWanted, isTreeOnDisk, isLeading || !lineage.isWrong else { return nil }
+            guard isWanted, isTreeOnDisk, isLeading || !lineage.isTreeCorrupt else { return nil }
             if storage.isStopping { actions.log(.info, "writing a snapshot before shutdown, for a quick restart") }
         }
         return server.withTree { snapshots.begin(&$0, &storage) }
@@ -207,14 +208,14 @@ struct Member: Sendable {
     mutating func adopt(_ next: EnsembleConfiguration) {
         membership.adopt(next)
         actions.append(.adopt(next))
-        if server.role == .leader { noteCompany() }
+        if server.role == .leader { recordSoleVoter() }
         elector.reconfigured(next, pending: membership.pending, now: now)
     }
 
     mutating func expect(_ next: EnsembleConfiguration) {
         membership.expect(next)
         elector.reconfigured(membership.configuration, pending: membership.pending, now: now)
-        if server.role == .leader { noteCompany() }
+        if server.role == .leader { recordSoleVoter() }
         actions.append(.announced(next))
     }
 
@@ -235,14 +236,14 @@ struct Member: Sendable {
     /// Records on disk whether this server is the only voter. Call it before other voters can acknowledge a write, and
     /// when the last of them has left.
     /// - Parameter epoch: an epoch that is about to become the current one.
-    mutating func noteCompany(in epoch: Int64? = nil) {
+    mutating func recordSoleVoter(in epoch: Int64? = nil) {
         let aloneIn = membership.otherVoters.isEmpty ? epoch ?? max(log.currentEpoch, log.acceptedEpoch) : nil
         updateLineage { $0.votes(aloneIn: aloneIn) }
     }
 
     /// Creates the state with which a leader, or a follower that serves observers, handles history ids; `nil` if ids
     /// are not used.
-    mutating func makeNaming() -> HistoryNaming? {
+    mutating func makeIDAgreement() -> HistoryIDAgreement? {
         guard elector.greeting != nil else { return nil }
         var naming = lineage.naming(digest: digest)
         // A voter with the same last transaction has the same history. If a quorum has lost the id, it gets that
@@ -257,7 +258,8 @@ struct Member: Sendable {
     /// Records the committed zxid in memory, and periodically on disk.
     mutating func noteCommitted(onDisk: Bool = true) {
         if server.role.hasQuorum { lineage.served(through: log.committedThrough) }
-        guard onDisk, !storage.isClosed, let zxid = lineage.takeNote(isLast: storage.isStopping, now: now) else {
+        guard onDisk, !storage.isClosed, let zxid = lineage.takeCommittedToSave(isLast: storage.isStopping, now: now)
+        else {
             return
         }
         storage.request(.noteCommitted(zxid))
@@ -266,9 +268,9 @@ struct Member: Sendable {
     /// Marks the tree as corrupt after a digest mismatch, so that the next leader's snapshot replaces it. The log is
     /// intact, so the server still votes, but for a while only for other candidates.
     /// - Returns: the reason to end the role; `nil` if there is no other voter to copy from.
-    mutating func distrustTree() -> String? {
+    mutating func markTreeCorrupt() -> String? {
         guard !membership.otherVoters.isEmpty else { return nil }
-        lineage.isWrong = true
+        lineage.isTreeCorrupt = true
         log.requireReload()
         candidacy.standAside(until: now.advanced(byMilliseconds: options.syncMilliseconds))
         return "serves no longer: digest mismatch in its tree"
@@ -281,8 +283,8 @@ struct Member: Sendable {
     @discardableResult
     mutating func met(_ id: HistoryID, of other: ServerID) -> Bool {
         let greeting = elector.greeting(of: other)
-        let rival = RivalAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
-        if let event = lineage.met(rival, isInTheWay: isHindered(by: other), own: log.lastWrite, now: now) {
+        let rival = HistoryMismatchAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
+        if let event = lineage.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
             actions.append(.log(event))
         }
         guard let own = lineage.claim.settledID, greeting?.ancestors.contains(own) == true else { return false }
@@ -301,7 +303,7 @@ struct Member: Sendable {
         elector.greeting = lineage.greeting
         log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
         if data.lineage.hadWrongDigest, !membership.otherVoters.isEmpty {
-            candidacy.standAside(until: now.advanced(byMilliseconds: Self.doubtMilliseconds))
+            candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
         if data.needsHistory {
             elector.awaitHistory()

@@ -190,7 +190,7 @@ package struct ReplicaMachine: Sendable {
         case .looking(let readOnlyAt):
             if member.isHealing { deadline = min(deadline, healing.nextDeadline) }
             if member.candidacy.isElected { deadline = min(deadline, member.healthDeadline) }
-            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextCall)
+            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextAlert)
         case .standalone, .settling, .stopped: return deadline
         }
     }
@@ -202,7 +202,7 @@ package struct ReplicaMachine: Sendable {
         var mayPurge = member.storage.isPurgeDue && !member.isHealing
         // Do not purge logs while a learner catches up, which may take longer than the interval between snapshots.
         if mayPurge, member.storage.rules.purgesAfterSnapshots {
-            role.withLearners { mayPurge = !$0.machine.isCatchingSomebodyUp }
+            role.withLearners { mayPurge = !$0.machine.isSynchronisingLearner }
         }
         member.storage.startBackgroundJobs(mayPurge: mayPurge)
         role.asLearner { $0.applyBackPressure(&member) }
@@ -223,7 +223,7 @@ package struct ReplicaMachine: Sendable {
         // Store which peers this server has been in contact with, before it takes a role.
         if !elected.isEmpty { member.updateLineage() }
         if member.server.takeDigestMismatch() {
-            leave(role.phase == .leading ? member.distrustTree() : role.asLearner { $0.distrustTree(&member) })
+            leave(role.phase == .leading ? member.markTreeCorrupt() : role.asLearner { $0.markTreeCorrupt(&member) })
         }
         var step = role.asLeader { $0.step(&member, mayCommitMore: elected.isEmpty) }
         if step == nil { step = role.asLearner { $0.step(&member, mayCommitMore: elected.isEmpty) } }
@@ -264,7 +264,7 @@ package struct ReplicaMachine: Sendable {
         case .foundHistory:
             endReadOnly()
             healing.foundHistory(&member)
-        case .heardEverybody: healing.healed("has heard the last zxid of all other voters", &member)
+        case .heardAllVoters: healing.healed("has heard the last zxid of all other voters", &member)
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
@@ -297,7 +297,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func closed(_ link: LinkID) {
         let now = member.now
         member.earlyLinks.closed(link)
-        member.storage.forgetHistoryQuestions(of: link)
+        member.storage.cancelLogReads(of: link)
         member.snapshots.forget(link)
         role.withLearners { $0.closed(link, now: now) }
         role.asLeader { $0.refreshView(&member) }
@@ -459,7 +459,7 @@ package struct ReplicaMachine: Sendable {
     /// Reloads the tree if needed. Otherwise accepts a designated leader or starts an election. A wrong designation
     /// only costs time, because every leader still needs a quorum's promises.
     private mutating func settle() {
-        if member.log.takeReload() { return member.storage.add(.reload(cuttingTo: nil)) }
+        if member.log.takeReload() { return member.storage.add(.reload(truncatingTo: nil)) }
         let next = member.candidacy.designated.take()
         guard let next, !member.isHealing, !member.lineage.isSuperseded else { return beginLooking() }
         role = .looking(readOnlyAt: nil)

@@ -223,7 +223,7 @@ package struct ServerMachine: Sendable {
     /// Turns a learner's forwarded write into a transaction, even if it is refused. The learner recognises the result
     /// by session and cxid.
     mutating func forwarded(
-        _ request: ForwardedRequest, identities: [Identity], from place: SessionPlace, at moment: Moment
+        _ request: ForwardedRequest, identities: [Identity], from place: SessionOwner, at moment: Moment
     ) {
         advance(to: moment)
         let (session, cxid) = (request.session, request.cxid)
@@ -241,7 +241,7 @@ package struct ServerMachine: Sendable {
 
     /// See ``SessionTracker/revalidate(_:by:timeoutMilliseconds:isPing:_:_:)``.
     mutating func revalidate(
-        _ session: SessionID, by place: SessionPlace, timeoutMilliseconds told: Int32, isPing: Bool = false,
+        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32, isPing: Bool = false,
         at moment: Moment
     ) -> Bool {
         advance(to: moment)

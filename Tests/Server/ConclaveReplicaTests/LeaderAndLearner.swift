@@ -7,7 +7,7 @@ import Testing
 
 /// The client sides of a leader and of one of its followers, with nothing between them but calls.
 struct LeaderAndLearner {
-    static let place = SessionPlace.learner(1)
+    static let place = SessionOwner.learner(1)
 
     var leader: MachineHarness
     var learner: MachineHarness

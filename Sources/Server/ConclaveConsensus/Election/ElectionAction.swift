@@ -23,7 +23,7 @@ package enum ElectionAction: Equatable, Sendable {
     /// This server is empty although the ensemble has data, so it may have lost transactions that it had acknowledged.
     case foundHistory
     /// This server runs on files copied from another server. It now knows every other voter's last zxid, and may vote.
-    case heardEverybody
+    case heardAllVoters
     /// Another server has a different history id (cluster id). Its votes are ignored.
     case otherHistory(HistoryID, of: ServerID)
     case log(ServerEvent)

@@ -20,7 +20,7 @@ extension ElectionLinks {
             ask(server, now: now)
             guard isSilent, let index = index(of: server) else { continue }
             report(index, isReachable: false)
-            complain(of: index, Self.silence, graceMilliseconds: PeerMonitor.periodMilliseconds, now: now)
+            logUnreachable(of: index, Self.silence, graceMilliseconds: PeerMonitor.periodMilliseconds, now: now)
         }
     }
 
@@ -44,38 +44,38 @@ extension ElectionLinks {
         if peers[index].firstHeardAt == nil { peers[index].firstHeardAt = now }
         report(index, isReachable: true)
         // A peer whose connections keep closing counts as recovered only when a connection has stayed open for a while.
-        if peers[index].trustedAt == .distantFuture { endComplaints(of: index) }
+        if peers[index].trustedAt == .distantFuture { logRecovery(of: index) }
     }
 
     /// Marks a peer as reachable because its connection has stayed open long enough.
     mutating func trust(_ index: Int) {
         peers[index].trustedAt = .distantFuture
         report(index, isReachable: true)
-        if peers[index].firstHeardAt != nil { endComplaints(of: index) }
+        if peers[index].firstHeardAt != nil { logRecovery(of: index) }
     }
 
     /// Warns about a connected peer that has sent nothing for too long. A live server either answers a vote or sends
     /// its own.
-    mutating func expectFirstWord(of index: Int, now: Instant) {
+    mutating func warnIfSilent(of index: Int, now: Instant) {
         let age = now.milliseconds(since: peers[index].linkedAt)
-        guard peers[index].firstHeardAt == nil, age >= Self.firstWordMilliseconds else { return }
-        complain(of: index, Self.silence, graceMilliseconds: 0, now: now)
+        guard peers[index].firstHeardAt == nil, age >= Self.firstMessageTimeoutMilliseconds else { return }
+        logUnreachable(of: index, Self.silence, graceMilliseconds: 0, now: now)
     }
 
     /// Logs that a peer is unreachable once the fault has outlasted the grace period, which gives servers time to start
     /// or restart.
-    mutating func complain(
-        of index: Int, _ reason: String, graceMilliseconds: Int64 = firstWordMilliseconds, now: Instant
+    mutating func logUnreachable(
+        of index: Int, _ reason: String, graceMilliseconds: Int64 = firstMessageTimeoutMilliseconds, now: Instant
     ) {
         let server = peers[index].id
-        guard isDialled(server), complaints.occurred(server, reason, graceMilliseconds: graceMilliseconds, now: now)
+        guard isDialled(server), faults.occurred(server, reason, graceMilliseconds: graceMilliseconds, now: now)
         else { return }
         let places = addresses(of: peers[index]).map { "\($0)" }.joined(separator: ", ")
         actions.append(.log(ServerEvent(.warning, "cannot reach server \(server) at \(places): \(reason)")))
     }
 
-    private mutating func endComplaints(of index: Int) {
-        guard complaints.ended(peers[index].id) else { return }
+    private mutating func logRecovery(of index: Int) {
+        guard faults.ended(peers[index].id) else { return }
         actions.append(.log(ServerEvent(.info, "server \(peers[index].id) is reachable again")))
     }
 

@@ -51,7 +51,7 @@ extension ElectionLinks {
         if isAnonymous {
             server = unusedServerID()
         }
-        guard let index = index(of: server) ?? addStranger(server) else {
+        guard let index = index(of: server) ?? addUnlistedPeer(server) else {
             refuse(link, "too many servers that are not listed, server \(server) among them", now: now)
             return nil
         }
@@ -74,20 +74,21 @@ extension ElectionLinks {
     /// Whether a knock (a peer's request to be dialled) was sent after the peer had received the current connection. An
     /// earlier knock is in transit for less than twice the time that the peer's first message took.
     private func isReplaceable(_ peer: Peer, now: Instant) -> Bool {
-        let underWay = peer.firstHeardAt.map { 2 * $0.milliseconds(since: peer.linkedAt) } ?? Self.firstWordMilliseconds
+        let underWay =
+            peer.firstHeardAt.map { 2 * $0.milliseconds(since: peer.linkedAt) } ?? Self.firstMessageTimeoutMilliseconds
         let age = now.milliseconds(since: peer.linkedAt)
-        return age >= min(Self.replaceableAfterMilliseconds + underWay, Self.firstWordMilliseconds)
+        return age >= min(Self.replaceableAfterMilliseconds + underWay, Self.firstMessageTimeoutMilliseconds)
     }
 
     /// Decodes the complete frames of a connection and emits an action for each message.
     mutating func takeMessages(of link: LinkID, now: Instant) {
         guard let place = openIndex(of: link) else { return }
         let server = open[place].server
-        var isSound = true
+        var isValid = true
         do {
-            while isSound, let range = try open[place].decoder.nextFrame() {
-                isSound = !range.isEmpty
-                if isSound, let index = index(of: server) { heard(index, now: now) }
+            while isValid, let range = try open[place].decoder.nextFrame() {
+                isValid = !range.isEmpty
+                if isValid, let index = index(of: server) { heard(index, now: now) }
                 var reader = ByteReader(open[place].decoder.buffer, in: range)
                 // Skip a frame that cannot be decoded, because later frames may be valid.
                 if let notification = try? ElectionNotification(from: &reader) {
@@ -99,9 +100,9 @@ extension ElectionLinks {
                 }
             }
         } catch {
-            isSound = false
+            isValid = false
         }
-        guard !isSound else { return }
+        guard !isValid else { return }
         refuse(link, "server \(server) sent an election message with an invalid length", now: now)
         open.remove(at: place)
         guard let index = index(of: server), peers[index].link == link else { return }
@@ -113,7 +114,7 @@ extension ElectionLinks {
 
     private mutating func refuse(_ link: LinkID, _ reason: String, now: Instant) {
         // A refused peer keeps reconnecting, so the warning is rate-limited.
-        if complaints.occurred(options.myID, reason, now: now) { actions.append(.log(ServerEvent(.warning, reason))) }
+        if faults.occurred(options.myID, reason, now: now) { actions.append(.log(ServerEvent(.warning, reason))) }
         actions.append(.close(link))
     }
 
@@ -137,8 +138,8 @@ extension ElectionLinks {
             decoder: FrameDecoder(maximumBytes: ElectionNotification.maximumBytes))
         open.insert(entry, at: open.firstIndex { $0.link > link } ?? open.count)
         if peers[index].shortLinks < 2 { report(index, isReachable: true) }
-        if peers[index].shortLinks >= 2 || complaints.concern(peers[index].id) {
-            peers[index].trustedAt = now.advanced(byMilliseconds: Self.soundAfterMilliseconds)
+        if peers[index].shortLinks >= 2 || faults.concern(peers[index].id) {
+            peers[index].trustedAt = now.advanced(byMilliseconds: Self.stableAfterMilliseconds)
         }
         monitor.lost(peers[index].id)
         ask(peers[index].id, now: now)
@@ -162,10 +163,10 @@ extension ElectionLinks {
         peers[index].trustedAt = .distantFuture
         monitor.lost(server)
         guard isDialled(server) else { return }
-        let wasSound = now.milliseconds(since: peers[index].linkedAt) >= Self.soundAfterMilliseconds
-        peers[index].shortLinks = wasSound ? 0 : min(peers[index].shortLinks + 1, 2)
+        let wasStable = now.milliseconds(since: peers[index].linkedAt) >= Self.stableAfterMilliseconds
+        peers[index].shortLinks = wasStable ? 0 : min(peers[index].shortLinks + 1, 2)
         guard peers[index].shortLinks < 2 else {
-            complain(of: index, "connections are accepted and then closed", now: now)
+            logUnreachable(of: index, "connections are accepted and then closed", now: now)
             return retryLater(index, atLeast: server < options.myID ? 0 : Self.knockDelayMilliseconds, now: now)
         }
         peers[index].retryMilliseconds = Self.firstRetryMilliseconds
@@ -222,15 +223,15 @@ extension ElectionLinks {
     func openIndex(of link: LinkID) -> Int? { open.firstIndex { $0.link == link } }
 
     /// Adds a peer that no configuration lists and returns its index; `nil` if there are too many such peers.
-    private mutating func addStranger(_ server: ServerID) -> Int? {
-        if peers.count(where: isStranger) >= Self.maximumStrangers {
-            forgetIdleStrangers()
-            guard peers.count(where: isStranger) < Self.maximumStrangers else { return nil }
+    private mutating func addUnlistedPeer(_ server: ServerID) -> Int? {
+        if peers.count(where: isUnlisted) >= Self.maximumUnlistedPeers {
+            removeIdleUnlistedPeers()
+            guard peers.count(where: isUnlisted) < Self.maximumUnlistedPeers else { return nil }
         }
         return insert(Peer(id: server))
     }
 
-    private func isStranger(_ peer: Peer) -> Bool { !isListed(peer.id) }
+    private func isUnlisted(_ peer: Peer) -> Bool { !isListed(peer.id) }
 
     func isListed(_ server: ServerID) -> Bool { configuration.member(server) != nil || pending?.member(server) != nil }
 
@@ -259,12 +260,12 @@ extension ElectionLinks {
             if monitor.settings(of: member.id) == nil { ask(member.id, now: now) }
         }
         for index in peers.indices where !isDialled(peers[index].id) { peers[index].dialAt = .distantFuture }
-        forgetIdleStrangers()
+        removeIdleUnlistedPeers()
         monitor.forget { [configuration, pending] in configuration.member($0) != nil || pending?.member($0) != nil }
     }
 
-    private mutating func forgetIdleStrangers() {
-        let idle = peers.filter { isStranger($0) && $0.link == nil && !$0.isDialling }.map(\.id)
+    private mutating func removeIdleUnlistedPeers() {
+        let idle = peers.filter { isUnlisted($0) && $0.link == nil && !$0.isDialling }.map(\.id)
         peers.removeAll { idle.contains($0.id) }
     }
 }

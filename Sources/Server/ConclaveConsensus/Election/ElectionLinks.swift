@@ -58,7 +58,7 @@ package struct ElectionLinks: Sendable {
     /// The limit on connections that await their handshake. Beyond it, the oldest is closed.
     package static let maximumHalfOpen = 64
     /// The limit on connected servers that the configuration does not list.
-    package static let maximumStrangers = 64
+    package static let maximumUnlistedPeers = 64
     /// The initial backoff after a failed dial. It doubles with each failure.
     package static let firstRetryMilliseconds: Int64 = 10
     /// The longest backoff between dials.
@@ -69,9 +69,9 @@ package struct ElectionLinks: Sendable {
     /// (ZOOKEEPER-2930).
     package static let replaceableAfterMilliseconds: Int64 = 200
     /// How long a peer may take to send its first message. This allows three one-second round trips through a proxy.
-    package static let firstWordMilliseconds: Int64 = 3_000
+    package static let firstMessageTimeoutMilliseconds: Int64 = 3_000
     /// A connection that lasts this long counts as having reached the peer. Shorter ones lead to backoff.
-    package static let soundAfterMilliseconds: Int64 = 1_000
+    package static let stableAfterMilliseconds: Int64 = 1_000
 
     let options: EnsembleOptions
     let myAddresses: [PeerAddress]
@@ -85,7 +85,7 @@ package struct ElectionLinks: Sendable {
     var open: [Open] = []
     var actions: [ElectionLinkAction] = []
     package internal(set) var monitor: PeerMonitor
-    var complaints = PeerComplaints<ServerID>()
+    var faults = PeerComplaints<ServerID>()
 
     /// - Parameter announcing: the election addresses at which peers should dial this server. The default is its first
     ///   address in the configuration.
@@ -133,7 +133,7 @@ package struct ElectionLinks: Sendable {
             // The peer may have dialled this server meanwhile. A knock would then make it discard that connection.
             if peers[index].link == nil {
                 sendHandshake(on: link)
-                complain(
+                logUnreachable(
                     of: index,
                     "it does not connect back: it is down behind a proxy, refuses this server, or cannot reach it",
                     now: now)
@@ -153,7 +153,7 @@ package struct ElectionLinks: Sendable {
         retryLater(index, atLeast: 0, now: now)
         guard peers[index].link == nil else { return }
         report(index, isReachable: false)
-        complain(of: index, reason, now: now)
+        logUnreachable(of: index, reason, now: now)
     }
 
     /// Bytes arrived; those of connections that were closed already are ignored.
@@ -200,7 +200,7 @@ package struct ElectionLinks: Sendable {
         if let link = peers[index].link {
             peers[index].last = writer.bytes
             actions.append(.send(link, writer.bytes))
-            if notification.state == .looking { expectFirstWord(of: index, now: now) }
+            if notification.state == .looking { warnIfSilent(of: index, now: now) }
         } else {
             peers[index].waiting = writer.bytes
             // Voters are dialled on a schedule anyway, and a peer with a greater id dials this server itself.

@@ -64,7 +64,7 @@ extension ElectionMachine {
             looking.proposal = isBetter ? ballot.vote : looking.own
             looking.finalAt = nil
         }
-        if looking.ballots[server] != ballot { askSoon(&looking, now: now) }
+        if looking.ballots[server] != ballot { resetResendBackoff(&looking, now: now) }
         looking.ballots[server] = ballot
         phase = .looking(looking)
         if isNewRound || isBetter {
@@ -82,19 +82,19 @@ extension ElectionMachine {
     private mutating func countSettled(_ ballot: Ballot, from server: ServerID, now: Instant) {
         guard case .looking(var looking) = phase else { return }
         if ballot.round == round { looking.ballots[server] = ballot }
-        if looking.settled[server] != ballot { askSoon(&looking, now: now) }
+        if looking.settled[server] != ballot { resetResendBackoff(&looking, now: now) }
         looking.settled[server] = ballot
         phase = .looking(looking)
         let ballots = looking.ballots
         let settled = looking.settled
         if ballot.round == round, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),
-            leads(ballot, in: ballots), !hasForgotten, hearsay.allows(ballot.vote)
+            leads(ballot, in: ballots), !hasForgotten, peerHistories.allows(ballot.vote)
         {
             return decide(ballot.vote, round: round, now: now)
         }
         // A server that votes with copied files must not complete the quorum of a leader that is behind the newest
         // known history.
-        guard !hearsay.isStrict || hearsay.allows(ballot.vote) else { return }
+        guard !peerHistories.isStrict || peerHistories.allows(ballot.vote) else { return }
         if isQuorum({ settled[$0]?.agreesSettled(with: ballot) == true }), leads(ballot, in: settled),
             mayFollow(ballot.vote.leader, now: now)
         {
@@ -109,13 +109,13 @@ extension ElectionMachine {
     /// both would wait until `initLimit` expires. A leader whose log is behind this server's is skipped, because it
     /// would reject this server. A server that cannot reach a quorum cannot hear the leader's other followers, so it
     /// trusts the leader's claim.
-    func leaderInNeed(_ looking: Looking) -> Ballot? {
+    func leaderLackingQuorum(_ looking: Looking) -> Ballot? {
         guard configuration.isVoter(options.myID), looking.finalAt == nil, !hasForgotten else { return nil }
         let settled = looking.settled
         var best: Ballot?
         for server in voters {
             guard let ballot = settled[server], ballot.state == .leading, ballot.vote.leader == server,
-                !isKnownUnreachable(server), hearsay.allows(ballot.vote),
+                !isKnownUnreachable(server), peerHistories.allows(ballot.vote),
                 (looking.own.peerEpoch, looking.own.zxid) <= (ballot.vote.peerEpoch, ballot.vote.zxid),
                 !reachesQuorum || isQuorum({ $0 == options.myID || settled[$0]?.agreesSettled(with: ballot) == true })
             else { continue }
@@ -149,13 +149,13 @@ extension ElectionMachine {
             phase = .looking(looking)
             return
         }
-        if let end = patience(before: looking.proposal, now: now) {
+        if let end = bootstrapDeadline(before: looking.proposal, now: now) {
             looking.finalAt = end
             phase = .looking(looking)
-            hearsay.isAwaited = true
+            peerHistories.isAwaited = true
             return
         }
-        if exchange(&hearsay.isAwaited, with: false) { looking.finalAt = nil }
+        if exchange(&peerHistories.isAwaited, with: false) { looking.finalAt = nil }
         if agrees(looking.proposal.leader), voters.allSatisfy({ agrees($0) || isOutOfReach($0) }) {
             return decide(looking.proposal, round: round, now: now)
         }

@@ -89,7 +89,7 @@ package struct ElectionMachine: Sendable {
     /// Whether an empty server waits for all voters, even unreachable ones, before it bootstraps an ensemble. A
     /// scheduler that replaces disks and starts servers does not ensure that the server with the data starts first.
     package var beginsWithAllVoters = false
-    var hearsay = Hearsay()
+    var peerHistories = PeerHistories()
     var greetings = Greetings()
     private(set) var firstStart: Instant?
     /// The round-trip time to the farthest voter; 0 if it is unknown.
@@ -154,7 +154,7 @@ package struct ElectionMachine: Sendable {
         silent = lostLeader
         firstStart = firstStart ?? now
         let own = Vote(leader: options.myID, zxid: zxid, peerEpoch: currentEpoch)
-        hearsay.ownVote = own
+        peerHistories.ownVote = own
         hasWithdrawn = false
         begin(standsAside ? Self.standingAside(own) : own, now: now)
         considerVoting(now: now)
@@ -166,15 +166,15 @@ package struct ElectionMachine: Sendable {
         if server == silent { silent = nil }
         // A vote from between the sender's first election and its first epoch may be resent at any time, so it does not
         // reveal whether the sender has data now.
-        let isTelling = notification.state == .looking || notification.peerEpoch > 0
-        if isTelling, let index = peers.firstIndex(where: { $0.id == server }) { peers[index].hasSpoken = true }
+        let revealsHistory = notification.state == .looking || notification.peerEpoch > 0
+        if revealsHistory, let index = peers.firstIndex(where: { $0.id == server }) { peers[index].hasSpoken = true }
         let wasOfAnother = greetings.isOfAnotherHistory(server)
         if isListed(server) { greetings.hear(notification, from: server) }
         if let id = greetings.rival(in: notification.greeting) {
-            return shun(server, of: id, notification, isNews: isListed(server) && !wasOfAnother, now: now)
+            return ignoreOtherHistory(server, of: id, notification, isNews: isListed(server) && !wasOfAnother, now: now)
         }
         let isOutdated = learnsConfiguration(from: notification, sentBy: server, now: now)
-        weigh(notification, from: server, now: now)
+        learnAboutHistory(notification, from: server, now: now)
         if isOutdated || refusesLoneLeader(notification, from: server) { return }
         guard configuration.isVoter(server) else { return receivedFromNonVoter(notification, server, now: now) }
         switch phase {
@@ -204,20 +204,20 @@ package struct ElectionMachine: Sendable {
         guard case .looking(var looking) = phase else { return }
         if hasWithdrawn, reachesQuorum {
             hasWithdrawn = false
-            return begin(hearsay.ownVote, now: now)
+            return begin(peerHistories.ownVote, now: now)
         }
         if isNews, isReachable {
-            askSoon(&looking, now: now)
+            resetResendBackoff(&looking, now: now)
             phase = .looking(looking)
         }
-        if isReachable { considerEnd(now: now) } else { discount(server, now: now) }
+        if isReachable { considerEnd(now: now) } else { discardBallots(server, now: now) }
     }
 
     /// Records whether a dial to `server` succeeded.
     package mutating func dialled(_ server: ServerID, isThere: Bool, now: Instant) {
         guard let index = peers.firstIndex(where: { $0.id == server }) else { return }
         peers[index].isAbsent = !isThere
-        if hearsay.isAwaited { considerEnd(now: now) }
+        if peerHistories.isAwaited { considerEnd(now: now) }
     }
 
     package mutating func tick(now: Instant) {
@@ -226,12 +226,12 @@ package struct ElectionMachine: Sendable {
             return decide(looking.proposal, round: round, now: now)
         }
         guard looking.resendAt <= now else { return }
-        if let ballot = leaderInNeed(looking) { return decide(ballot.vote, round: ballot.round, now: now) }
+        if let ballot = leaderLackingQuorum(looking) { return decide(ballot.vote, round: ballot.round, now: now) }
         if shouldWithdraw(from: looking, now: now) {
             hasWithdrawn = true
             return begin(Self.standingAside(looking.own), now: now)
         }
-        let limit = hasForgotten ? Self.forgetfulResendMilliseconds : options.electionMaximumMilliseconds
+        let limit = hasForgotten ? Self.recoveryResendMilliseconds : options.electionMaximumMilliseconds
         let wait = looking.resendMilliseconds
         looking.resendMilliseconds = wait > limit / 2 ? limit : wait * 2
         looking.resendAt = now.advanced(byMilliseconds: looking.resendMilliseconds)
@@ -246,7 +246,7 @@ package struct ElectionMachine: Sendable {
         guard case .settled(var ballot) = phase else { return }
         ballot.vote.peerEpoch = peerEpoch
         phase = .settled(ballot)
-        hearsay = Hearsay()
+        peerHistories = PeerHistories()
         tellAskers(now: now)
         askers.removeAll()
     }
@@ -289,7 +289,7 @@ package struct ElectionMachine: Sendable {
     /// Whether to give up the candidacy. A candidate that cannot reach a quorum may still be elected through a server
     /// that relays its vote, but it could never lead.
     private func shouldWithdraw(from looking: Looking, now: Instant) -> Bool {
-        guard !reachesQuorum, memory == .whole || looking.own.end == .empty, looking.own == hearsay.ownVote,
+        guard !reachesQuorum, memory == .whole || looking.own.end == .empty, looking.own == peerHistories.ownVote,
             Self.standingAside(looking.own) != looking.own, configuration.isVoter(options.myID)
         else { return false }
         return peers.contains { $0.isReachable == true }
@@ -305,7 +305,7 @@ package struct ElectionMachine: Sendable {
     }
 
     /// Discards the ballots of a server that is unreachable or has a different history.
-    private mutating func discount(_ server: ServerID, now: Instant) {
+    private mutating func discardBallots(_ server: ServerID, now: Instant) {
         guard case .looking(var looking) = phase else { return }
         let isGone = looking.ballots[server] != nil || greetings.isOfAnotherHistory(server)
         looking.ballots[server] = nil
@@ -318,18 +318,18 @@ package struct ElectionMachine: Sendable {
 
     /// Ignores the vote of a server with a different history id, and replies so that it learns this server's id. While
     /// this server is looking it replies only once, so that the two do not answer each other forever.
-    private mutating func shun(
+    private mutating func ignoreOtherHistory(
         _ server: ServerID, of id: HistoryID, _ notification: ElectionNotification, isNews: Bool, now: Instant
     ) {
         actions.append(.otherHistory(id, of: server))
-        if isListed(server) { hearsay.noteNotLeading(server) }
+        if isListed(server) { peerHistories.noteNotLeading(server) }
         if isNews || state != .looking { receivedFromNonVoter(notification, server, now: now) }
-        discount(server, now: now)
+        discardBallots(server, now: now)
     }
 
     /// Begins a new round with this server as its own candidate.
     mutating func begin(_ own: Vote, now: Instant) {
-        let own = credited(own)
+        let own = permittedVote(own)
         // Saturate instead of trapping on overflow, because the round may have come from another server.
         round = round == .max ? .max : round + 1
         let looking = Looking(
@@ -381,7 +381,7 @@ package struct ElectionMachine: Sendable {
     /// Resets the resend backoff after a change, because the peers may now answer differently.
     ///
     /// Otherwise a server that has waited for long could take up to a minute to notice that the others have a leader.
-    func askSoon(_ looking: inout Looking, now: Instant) {
+    func resetResendBackoff(_ looking: inout Looking, now: Instant) {
         looking.resendMilliseconds = options.electionMinimumMilliseconds
         looking.resendAt = min(looking.resendAt, now.advanced(byMilliseconds: options.electionMinimumMilliseconds))
     }

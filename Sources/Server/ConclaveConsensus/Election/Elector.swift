@@ -18,8 +18,8 @@ package struct Elector: Sendable {
         case leaderLooking(isLate: Bool)
         /// See ``ElectionAction/foundHistory``.
         case foundHistory
-        /// See ``ElectionAction/heardEverybody``.
-        case heardEverybody
+        /// See ``ElectionAction/heardAllVoters``.
+        case heardAllVoters
         /// See ``ElectionAction/otherHistory(_:of:)``.
         case otherHistory(HistoryID, of: ServerID)
         case repair(RepairMessage, from: ServerID)
@@ -60,7 +60,7 @@ package struct Elector: Sendable {
     package mutating func beginOnlyWithAllVoters() { machine.beginsWithAllVoters = true }
 
     /// Keeps this server from electing a candidate that has no history.
-    package mutating func awaitHistory() { machine.hearsay.needsHistory = true }
+    package mutating func awaitHistory() { machine.peerHistories.needsHistory = true }
 
     /// The description of this server's history, including its id, that is attached to its votes.
     package var greeting: HistoryGreeting? {
@@ -214,7 +214,7 @@ package struct Elector: Sendable {
             links.reconfigured(configuration, pending: machine.pending, now: now)
             actions.append(.adopt(configuration))
         case .foundHistory: actions.append(.foundHistory)
-        case .heardEverybody: actions.append(.heardEverybody)
+        case .heardAllVoters: actions.append(.heardAllVoters)
         case .otherHistory(let id, let server): actions.append(.otherHistory(id, of: server))
         case .lookingSeen(let server): actions.append(.lookingSeen(server))
         case .leaderLooking(let isLate): actions.append(.leaderLooking(isLate: isLate))

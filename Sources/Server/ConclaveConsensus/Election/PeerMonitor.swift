@@ -59,7 +59,7 @@ package struct PeerMonitor: Sendable {
     }
 
     /// Whether this server or another has lately stepped down for lack of processor time.
-    package func hasAnybodyStarved(now: Instant) -> Bool { now < starvedUntil || peers.contains(where: \.hasStarved) }
+    package func hasAnyServerStarved(now: Instant) -> Bool { now < starvedUntil || peers.contains(where: \.hasStarved) }
 
     var nextDeadline: Instant { peers.reduce(.distantFuture) { min($0, $1.nextQuestion) } }
 

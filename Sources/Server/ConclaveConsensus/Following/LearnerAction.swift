@@ -30,7 +30,7 @@ package enum LearnerAction: Equatable, Sendable {
     // MARK: Replacing the local history with the leader's
 
     /// The next truncation or snapshot discards local transactions. Preserve them in separate files.
-    case keep(Parting)
+    case keep(Divergence)
     /// Truncate the log after this zxid, reload the tree from disk, and call ``LearnerMachine/truncated(now:)``. If the
     /// files cannot reproduce that state, change nothing and call ``LearnerMachine/truncationFailed(now:)``.
     case truncate(to: Zxid)
@@ -74,8 +74,8 @@ package enum LearnerAction: Equatable, Sendable {
     case startServing(epoch: Int64)
     /// The leader has sent a PING. Report the recently active sessions with ``LearnerMachine/answerPing(_:)``.
     case pingReceived
-    /// No PING has arrived for a while. Send a heartbeat with ``LearnerMachine/giveSignOfLife(_:)``.
-    case signOfLifeDue
+    /// No PING has arrived for a while. Send a heartbeat with ``LearnerMachine/sendHeartbeat(_:)``.
+    case heartbeatDue
     /// The oldest forwarded sync is complete. Earlier actions have committed everything that the leader had committed
     /// when the sync was forwarded.
     case syncAnswered

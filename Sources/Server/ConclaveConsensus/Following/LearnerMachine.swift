@@ -59,7 +59,7 @@ package struct LearnerMachine: Sendable {
     /// Whether this server has lost data. It then counts towards no quorum until it has the leader's history.
     private let hasForgotten: Bool
     /// The id, digest and committed point of the local history; `nil` if history ids are not used.
-    private var own: OwnHistory?
+    private var own: LocalHistory?
     /// The description of the leader's history that came with its DIFF, TRUNC or SNAP.
     package private(set) var offer: HistoryOffer?
 
@@ -67,7 +67,7 @@ package struct LearnerMachine: Sendable {
     private var dialer: LeaderDialer
     private var discovery: EpochDiscovery
     private(set) var membership: LearnerMembership
-    private var watch: LeaderWatch
+    private var detector: LeaderFailureDetector
     /// Limits how much the next packets may commit at once. Further packets wait for ``takeMore(now:)``.
     package var commitStep = CommitStep.unlimited
     package private(set) var hasMoreToTake = false
@@ -78,7 +78,7 @@ package struct LearnerMachine: Sendable {
     /// The history on disk is not the leader's: transactions go to memory until a snapshot replaces it.
     private var memoryIsStale = false
     /// Whether a possibly fuzzy snapshot was loaded, and no PING has yet given an upper bound for its contents.
-    private var digestsAreVague = false
+    private var snapshotMayBeFuzzy = false
     private var pingZxid = Zxid.zero
 
     private var output = ByteWriter()
@@ -97,7 +97,7 @@ package struct LearnerMachine: Sendable {
         options: EnsembleOptions, role: EnsembleMember.Role, leader: ServerID, acceptedEpoch: Int64,
         currentEpoch: Int64,
         lastZxid: Zxid, wantsSnapshotIn: Int64? = nil, configuration: EnsembleConfiguration,
-        hasForgotten: Bool = false, own: OwnHistory? = nil, now: Instant
+        hasForgotten: Bool = false, own: LocalHistory? = nil, now: Instant
     ) {
         self.options = options
         (self.lastZxid, self.hasForgotten, self.own) = (lastZxid, hasForgotten, own)
@@ -109,7 +109,7 @@ package struct LearnerMachine: Sendable {
         packets = QuorumPacketDecoder(maximumBytes: Limits.entry.value)
         stream = SnapshotStreamDecoder(maximumFieldBytes: Limits.entry.value)
         backlog = LearnerBacklog(at: lastZxid)
-        watch = LeaderWatch(now: now)
+        detector = LeaderFailureDetector(now: now)
         actions.append(.connect)
     }
 
@@ -152,7 +152,7 @@ package struct LearnerMachine: Sendable {
     package mutating func connected(now: Instant) {
         guard phase == .connecting else { return }
         phase = .discovering
-        watch.restartTimeout(now: now)
+        detector.restartTimeout(now: now)
         var info = LearnerInfo(serverID: options.myID, configurationVersion: membership.configuration.version)
         if options.leaseMilliseconds > 0 || options.leaderTimeoutMilliseconds > 0 {
             info.leaseMilliseconds = Int32(clamping: options.leaseMilliseconds)
@@ -225,7 +225,7 @@ package struct LearnerMachine: Sendable {
         case .receivingSnapshot: stream.append(bytes)
         default: packets.append(bytes)
         }
-        watch.received(now: now)
+        detector.received(now: now)
         process(now: now)
         if packets.pendingBytes > Self.maximumWaitingBytes || backlog.uncommittedBytes > Self.maximumWaitingBytes {
             end("server \(leader) sent more data than this server can buffer")
@@ -289,7 +289,7 @@ package struct LearnerMachine: Sendable {
         case .ping: receivedPing(packet.zxid, now: now)
         case .newLeader: receivedNewLeader(packet)
         case .upToDate:
-            watch.answered(now: now)
+            detector.answered(now: now)
             receivedUpToDate(HistoryClaim(packet.data))
         // The learner forwards nothing before it serves, so it ignores any earlier reply.
         case .sync: if phase == .serving { actions.append(.syncAnswered) }
@@ -302,10 +302,10 @@ package struct LearnerMachine: Sendable {
     }
 
     /// The caller has stopped reading from the connection, which suspends the timeouts.
-    package mutating func paused() { watch.pause() }
+    package mutating func paused() { detector.pause() }
 
     /// The caller reads from the connection again, and the timeouts start afresh.
-    package mutating func resumed(now: Instant) { watch.resume(now: now) }
+    package mutating func resumed(now: Instant) { detector.resume(now: now) }
 
     // MARK: Discovery
 
@@ -317,8 +317,8 @@ package struct LearnerMachine: Sendable {
         guard let info = try? LeaderInfo(packet.data), info.protocolVersion >= LearnerInfo.protocolVersion else {
             return end("server \(leader) speaks a protocol older than release 3.4")
         }
-        guard isOfOwnHistory(info.history) else { return }
-        watch.beatMilliseconds = Int64(info.beatMilliseconds)
+        guard hasSameHistoryID(info.history) else { return }
+        detector.beatMilliseconds = Int64(info.beatMilliseconds)
         switch discovery.offered(packet.zxid.rawValue >> 32, info, to: role) {
         case .promise:
             phase = .promising
@@ -330,7 +330,7 @@ package struct LearnerMachine: Sendable {
     }
 
     /// Returns `false` and ends the attempt if the leader has a different history id.
-    private mutating func isOfOwnHistory(_ claim: HistoryClaim?) -> Bool {
+    private mutating func hasSameHistoryID(_ claim: HistoryClaim?) -> Bool {
         guard let id = own?.claim.rival(in: claim) else { return true }
         actions.append(.otherHistory(id))
         end("cluster id mismatch: server \(leader) has another history")
@@ -348,7 +348,7 @@ package struct LearnerMachine: Sendable {
         let packet = discovery.acknowledgement(lastZxid: lastZxid, claim: own?.claim, hasForgotten: hasForgotten)
         packet.encode(into: &output)
         phase = .opening
-        watch.restartTimeout(now: now)
+        detector.restartTimeout(now: now)
     }
 
     // MARK: Synchronisation
@@ -365,7 +365,7 @@ package struct LearnerMachine: Sendable {
         guard packet.kind == .diff || packet.kind == .truncate || packet.kind == .snapshot else {
             return end("server \(leader) began with \(packet.kind) instead of its history")
         }
-        guard keepsOwnHistory(from: packet) else { return }
+        guard preservesLocalHistory(from: packet) else { return }
         switch packet.kind {
         case .diff:
             guard zxid >= lastZxid, lastZxid >= .zero else {
@@ -386,7 +386,7 @@ package struct LearnerMachine: Sendable {
             let purpose = lastZxid < .zero ? "" : " to replace the history up to \(lastZxid)"
             log(.info, "server \(leader) sends a snapshot at \(zxid)" + purpose)
             memoryIsStale = true
-            digestsAreVague = true
+            snapshotMayBeFuzzy = true
             actions.append(.beginSnapshot)
             phase = .receivingSnapshot(zxid: zxid)
             let rest = packets.takeRest()
@@ -396,9 +396,9 @@ package struct LearnerMachine: Sendable {
 
     /// Ensures that local transactions which the opening packet would discard are preserved in files.
     /// - Returns: whether to proceed with the packet. If all files must be set aside, only a snapshot will do.
-    private mutating func keepsOwnHistory(from opening: QuorumPacket) -> Bool {
+    private mutating func preservesLocalHistory(from opening: QuorumPacket) -> Bool {
         offer = HistoryOffer(opening.data)
-        guard isOfOwnHistory(offer?.claim) else { return false }
+        guard hasSameHistoryID(offer?.claim) else { return false }
         if own?.isStranger(to: offer, last: lastZxid) == true {
             actions.append(.nameHistory)
             end("server \(leader) has begun a history without the data of this server")
@@ -406,11 +406,12 @@ package struct LearnerMachine: Sendable {
         }
         // If this learner requested a snapshot, the decision from the previous connection stands, because this time the
         // leader was not told the real last zxid.
-        guard !discovery.wantsSnapshot, let parting = own?.parting(at: opening, offer, in: epoch, last: lastZxid) else {
+        guard !discovery.wantsSnapshot, let divergence = own?.divergence(at: opening, offer, in: epoch, last: lastZxid)
+        else {
             return true
         }
-        actions.append(.keep(parting))
-        guard case .everything = parting, opening.kind != .snapshot else { return true }
+        actions.append(.keep(divergence))
+        guard case .everything = divergence, opening.kind != .snapshot else { return true }
         phase = .ended
         actions.append(.startOver(wantsSnapshotIn: epoch))
         return false
@@ -431,7 +432,7 @@ package struct LearnerMachine: Sendable {
         guard case .truncating(let zxid) = phase else { return }
         backlog = LearnerBacklog(at: zxid)
         phase = .synchronising(through: zxid)
-        watch.restartTimeout(now: now)
+        detector.restartTimeout(now: now)
         process(now: now)
     }
 
@@ -491,7 +492,7 @@ package struct LearnerMachine: Sendable {
     package mutating func snapshotWritten(now: Instant) {
         guard phase == .storingSnapshot else { return }
         memoryIsStale = false
-        watch.restartTimeout(now: now)
+        detector.restartTimeout(now: now)
         for proposal in backlog.release() { actions.append(.append(proposal)) }
         secure()
         process(now: now)
@@ -518,7 +519,7 @@ package struct LearnerMachine: Sendable {
     /// The current epoch is durable, so the learner can acknowledge NEWLEADER.
     package mutating func savedCurrentEpoch(now: Instant) {
         guard phase == .savingEpoch else { return }
-        watch.restartTimeout(now: now)
+        detector.restartTimeout(now: now)
         acknowledge()
     }
 
@@ -531,7 +532,7 @@ package struct LearnerMachine: Sendable {
 
     /// Handles UPTODATE, which means that a quorum has the leader's history and the learner may serve.
     private mutating func receivedUpToDate(_ claim: HistoryClaim?) {
-        guard isOfOwnHistory(claim) else { return }
+        guard hasSameHistoryID(claim) else { return }
         if phase == .acknowledged || phase == .serving, claim?.settledID != nil { _ = take(claim) }
         switch phase {
         case .acknowledged: break
@@ -554,7 +555,7 @@ package struct LearnerMachine: Sendable {
         guard phase != .ended else { return }
         backlog.synced(through: receipt.through)
         if case .securing = phase {
-            watch.restartTimeout(now: now)
+            detector.restartTimeout(now: now)
             saveEpochIfSecured()
         }
         acknowledgeProposals()
@@ -650,14 +651,14 @@ package struct LearnerMachine: Sendable {
 
     /// Handles PING. The learner replies only after UPTODATE, because the leader would misinterpret an earlier reply.
     private mutating func receivedPing(_ zxid: Zxid, now: Instant) {
-        if digestsAreVague {
+        if snapshotMayBeFuzzy {
             // This PING was sent after the snapshot, so the snapshot contains nothing newer than the PING's zxid.
-            digestsAreVague = false
+            snapshotMayBeFuzzy = false
             actions.append(.digestsHold(after: zxid))
         }
         guard phase == .serving else { return }
         pingZxid = zxid
-        watch.answered(now: now)
+        detector.answered(now: now)
         actions.append(.pingReceived)
     }
 
@@ -694,7 +695,7 @@ package struct LearnerMachine: Sendable {
     package mutating func answerPing(_ touches: [SessionTouch]) { send(touches, zxid: pingZxid) }
 
     /// Sends the active sessions as an unsolicited heartbeat. It has no zxid, because it answers no PING.
-    package mutating func giveSignOfLife(_ touches: [SessionTouch]) { send(touches, zxid: QuorumPacket.noZxid) }
+    package mutating func sendHeartbeat(_ touches: [SessionTouch]) { send(touches, zxid: QuorumPacket.noZxid) }
 
     private mutating func send(_ touches: [SessionTouch], zxid: Zxid) {
         guard phase == .serving else { return }
@@ -713,9 +714,9 @@ package struct LearnerMachine: Sendable {
     /// - Parameter extraBeats: how many heartbeats more than usual the leader may miss.
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
         if now >= nextBeat { missBeat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
-        if now >= nextSignOfLife {
-            watch.answered(now: now)
-            actions.append(.signOfLifeDue)
+        if now >= nextOwnHeartbeat {
+            detector.answered(now: now)
+            actions.append(.heartbeatDue)
         }
         guard now >= phaseDeadline else { return }
         switch phase {
@@ -731,23 +732,23 @@ package struct LearnerMachine: Sendable {
     }
 
     /// When ``tick(now:extraBeats:)`` has something to do.
-    package var nextDeadline: Instant { min(phaseDeadline, nextBeat, nextSignOfLife) }
+    package var nextDeadline: Instant { min(phaseDeadline, nextBeat, nextOwnHeartbeat) }
 
     private var nextBeat: Instant {
-        watch.isPaused || phase == .ended ? .distantFuture : watch.nextBeat(isServing: isServing)
+        detector.isPaused || phase == .ended ? .distantFuture : detector.nextBeat(isServing: isServing)
     }
-    private var nextSignOfLife: Instant { isServing ? watch.nextSignOfLife : .distantFuture }
+    private var nextOwnHeartbeat: Instant { isServing ? detector.nextOwnHeartbeat : .distantFuture }
 
     private var phaseDeadline: Instant {
         // While reading is paused, silence is not the leader's fault.
-        if watch.isPaused { return .distantFuture }
+        if detector.isPaused { return .distantFuture }
         return switch phase {
         case .connecting: dialer.deadline
         case .waitingToConnect(let until): min(until, dialer.deadline)
         // The leader may wait silently for other learners for up to `initLimit` before it sends UPTODATE.
         case .discovering, .opening, .receivingSnapshot, .synchronising, .acknowledged:
-            watch.silentSince.advanced(byMilliseconds: options.initMilliseconds)
-        case .serving: watch.silentSince.advanced(byMilliseconds: options.syncMilliseconds)
+            detector.silentSince.advanced(byMilliseconds: options.initMilliseconds)
+        case .serving: detector.silentSince.advanced(byMilliseconds: options.syncMilliseconds)
         // These phases wait for the local disk. A dead leader is detected afterwards.
         case .promising, .truncating, .storingSnapshot, .securing, .savingEpoch, .ended: .distantFuture
         }
@@ -759,10 +760,10 @@ package struct LearnerMachine: Sendable {
     /// connection. In the middle of a packet, a lost segment blocks that connection until TCP retransmits it.
     package mutating func leaderPulsed(timeoutMilliseconds: Int64, now: Instant) {
         if hasNotReachedLeader {
-            watch.beatMilliseconds = timeoutMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)
+            detector.beatMilliseconds = timeoutMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)
         }
-        watch.answersPulses = true
-        if countsPulses { watch.heard(now: now) }
+        detector.answersPulses = true
+        if countsPulses { detector.heard(now: now) }
     }
 
     /// Whether a pulse counts as a heartbeat now. A serving observer never counts one, because its packets may come
@@ -771,12 +772,12 @@ package struct LearnerMachine: Sendable {
 
     /// Counts a missed heartbeat, and abandons the leader when `limit` beats are missing in a row.
     private mutating func missBeat(now: Instant, limit: Int) {
-        if watch.missed(now: now) >= limit, options.leaderTimeoutMilliseconds > 0 { return endForSilence(now: now) }
-        if watch.answersPulses, countsPulses { actions.append(.askForPulse) }
+        if detector.missed(now: now) >= limit, options.leaderTimeoutMilliseconds > 0 { return endForSilence(now: now) }
+        if detector.answersPulses, countsPulses { actions.append(.askForPulse) }
     }
 
     private mutating func endForSilence(now: Instant) {
-        end("nothing was heard from server \(leader) for \(now.milliseconds(since: watch.silentSince)) ms")
+        end("nothing was heard from server \(leader) for \(now.milliseconds(since: detector.silentSince)) ms")
     }
 
     // MARK: Shared helpers

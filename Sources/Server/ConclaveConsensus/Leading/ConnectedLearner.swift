@@ -34,7 +34,7 @@ struct ConnectedLearner: Sendable {
     }
 
     /// How long after forwarding a request an observer receives commits immediately instead of in batches.
-    private static let observerHasteMilliseconds: Int64 = 100
+    private static let observerActiveMilliseconds: Int64 = 100
     static let syncAnswer = QuorumPacket(.sync, zxid: .zero).bytes
 
     var stream: LearnerStream
@@ -60,7 +60,7 @@ struct ConnectedLearner: Sendable {
     /// Acknowledgements up to this zxid do not count, because the same server has opened a second connection, on which
     /// it may be told to truncate them. A higher acknowledgement, or the reply to a later ping, proves that the server
     /// still uses this connection and has all of those transactions.
-    private var countsBehind = Zxid.zero
+    private var ignoresAcksThrough = Zxid.zero
     /// How many unanswered pings were sent before a second connection claimed this learner's id. It is `nil` if there
     /// is no such connection, or once a later ping has been answered.
     private var pingsBeforeDoubt: Int?
@@ -113,7 +113,7 @@ struct ConnectedLearner: Sendable {
     /// Sends commits to an observer. They are batched to reduce load, unless the observer has recently forwarded
     /// requests whose clients wait for replies.
     mutating func inform(_ bytes: [UInt8], now: Instant, into actions: inout [LeaderAction]) {
-        let isIdle = forwardedAt.map { now > $0.advanced(byMilliseconds: Self.observerHasteMilliseconds) } ?? true
+        let isIdle = forwardedAt.map { now > $0.advanced(byMilliseconds: Self.observerActiveMilliseconds) } ?? true
         guard stage == .serving, stream.isOpen, isIdle else { return stream.send(bytes, into: &actions) }
         actions.append(.sendLater(link, bytes))
     }
@@ -157,7 +157,7 @@ struct ConnectedLearner: Sendable {
         followedAt = sent
         guard let earlier = pingsBeforeDoubt else { return false }
         pingsBeforeDoubt = earlier == 0 ? nil : earlier - 1
-        if earlier == 0 { countsBehind = .zero }
+        if earlier == 0 { ignoresAcksThrough = .zero }
         return earlier == 0
     }
 
@@ -172,7 +172,7 @@ struct ConnectedLearner: Sendable {
 
     /// Returns the reason to close the connection if the learner has been silent, or has owed an acknowledgement, for
     /// too long.
-    func timeout(_ options: EnsembleOptions, committed: Zxid, now: Instant) -> LinkEnd? {
+    func timeout(_ options: EnsembleOptions, committed: Zxid, now: Instant) -> LinkCloseReason? {
         let limit = stage == .serving ? options.syncMilliseconds : options.initMilliseconds
         let deadline: Instant =
             switch stage {
@@ -194,9 +194,9 @@ struct ConnectedLearner: Sendable {
 
     // MARK: Acknowledgements
 
-    var trustedAcknowledgement: Zxid? { acknowledgedThrough > countsBehind ? acknowledgedThrough : nil }
+    var trustedAcknowledgement: Zxid? { acknowledgedThrough > ignoresAcksThrough ? acknowledgedThrough : nil }
 
-    mutating func doubt(through zxid: Zxid) { (countsBehind, pingsBeforeDoubt) = (zxid, pings.count) }
+    mutating func doubt(through zxid: Zxid) { (ignoresAcksThrough, pingsBeforeDoubt) = (zxid, pings.count) }
 
     mutating func sentProposal(_ zxid: Zxid, now: Instant) {
         guard stage == .serving else { return }

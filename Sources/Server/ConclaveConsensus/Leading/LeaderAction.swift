@@ -8,7 +8,7 @@ package enum LeaderAction: Equatable, Sendable {
     /// Like `send`, but the bytes are not urgent and may be delayed by some milliseconds for batching.
     case sendLater(LinkID, [UInt8])
     /// End the connection; the machine has forgotten it already.
-    case close(LinkID, LinkEnd)
+    case close(LinkID, LinkCloseReason)
     /// Store the epoch, then call ``LeaderMachine/savedAcceptedEpoch(now:)``.
     case saveAcceptedEpoch(Int64)
     /// Store the epoch, then call ``LeaderMachine/savedCurrentEpoch(now:)``.
@@ -48,7 +48,7 @@ package enum LeaderAction: Equatable, Sendable {
 }
 
 /// Why a leader ends a learner's connection.
-package enum LinkEnd: Equatable, Sendable {
+package enum LinkCloseReason: Equatable, Sendable {
     case badPacket(String)
     /// The protocol does not allow this kind of packet at this stage.
     case unexpected(QuorumPacket.Kind)
@@ -79,7 +79,7 @@ package enum LinkEnd: Equatable, Sendable {
     case historyLost(String)
 }
 
-extension LinkEnd: CustomStringConvertible {
+extension LinkCloseReason: CustomStringConvertible {
     package var description: String {
         switch self {
         case .badPacket(let detail): "bad packet: " + detail

@@ -37,7 +37,7 @@ package struct LeaderMachine: Sendable {
     /// This server's epoch and last zxid when it was elected.
     private let own: (currentEpoch: Int64, lastZxid: Zxid)
     /// The agreement on the history id (cluster id); `nil` if ids are not used.
-    package private(set) var naming: HistoryNaming?
+    package private(set) var naming: HistoryIDAgreement?
 
     private(set) var quorum: JointQuorum
     private var learners = LearnerSet()
@@ -77,7 +77,7 @@ package struct LeaderMachine: Sendable {
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, lastSeen: EnsembleConfiguration? = nil,
         acceptedEpoch: Int64, currentEpoch: Int64, lastZxid: Zxid, history: CommittedLog,
-        naming: HistoryNaming? = nil, now: Instant
+        naming: HistoryIDAgreement? = nil, now: Instant
     ) {
         (self.options, self.naming) = (options, naming)
         quorum = JointQuorum(configuration, leader: options.myID)
@@ -113,7 +113,7 @@ package struct LeaderMachine: Sendable {
     package init(
         relayingIn epoch: Int64, confirmsSessions: Bool, options: EnsembleOptions,
         configuration: EnsembleConfiguration, lastZxid: Zxid, history: CommittedLog,
-        naming: HistoryNaming? = nil, now: Instant
+        naming: HistoryIDAgreement? = nil, now: Instant
     ) {
         self.init(
             options: options, configuration: configuration, acceptedEpoch: epoch - 1, currentEpoch: epoch,
@@ -150,7 +150,7 @@ package struct LeaderMachine: Sendable {
     package var nextZxid: Zxid? { tracker.lastProposed.successor }
 
     /// Whether a learner is catching up, and so may still need the log files.
-    package var isCatchingSomebodyUp: Bool { learners.contains { $0.stage == .synchronising } }
+    package var isSynchronisingLearner: Bool { learners.contains { $0.stage == .synchronising } }
 
     package var pending: PendingConfiguration? { quorum.pending }
     /// This server and all followers that are up to date, including non-voting ones.
@@ -164,13 +164,13 @@ package struct LeaderMachine: Sendable {
     package mutating func learnerConnected(_ link: LinkID, now: Instant) {
         guard phase != .steppedDown else { return }
         learners.accept(link, options, now: now, into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     package mutating func learnerClosed(_ link: LinkID, now: Instant) {
         guard let slot = slot(of: link) else { return }
         learners[slot].stream.close(nil, into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: LinkID, now: Instant) {
@@ -192,7 +192,7 @@ package struct LeaderMachine: Sendable {
             drop(slot, .badPacket(error.description))
         }
         if hasUncounted { commitAfterAcknowledgements(of: slot, now: now) }
-        sweep()
+        removeClosedLearners()
     }
 
     private mutating func handle(_ packet: QuorumPacket, from slot: Int, now: Instant) {
@@ -240,8 +240,8 @@ package struct LeaderMachine: Sendable {
         if info.serverID != nil, info.configurationVersion > quorum.configuration.version {
             return drop(slot, .configurationIsNewer(info.configurationVersion))
         }
-        let isBlind = info.protocolVersion < LearnerInfo.protocolVersion && !isObserver
-        if isBlind, learners.contains(where: { $0.serverID == server && $0.knowsEpochs && $0.isKnown }) {
+        let isLegacyFollower = info.protocolVersion < LearnerInfo.protocolVersion && !isObserver
+        if isLegacyFollower, learners.contains(where: { $0.serverID == server && $0.knowsEpochs && $0.isKnown }) {
             // The legacy protocol needs no handshake. One such packet must not invalidate a connected follower's
             // acknowledgements.
             return drop(slot, .numberInUse(server))
@@ -253,7 +253,7 @@ package struct LeaderMachine: Sendable {
             if let voter = voter(slot), cannotFollow(voter, accepted: accepted, slot: slot) {
                 return stepDown("server \(voter) has promised epoch \(accepted) and cannot follow in \(epoch)")
             }
-            return inform(slot, now: now)
+            return sendLeaderInfo(slot, now: now)
         }
         // Only listed servers raise the epoch, so that an outsider cannot exhaust the epoch numbers. An unlisted server
         // that has promised a higher epoch disconnects by itself.
@@ -292,7 +292,7 @@ package struct LeaderMachine: Sendable {
             // were never in force.
             quorum.propose(quorum.configuration.with(version: epochStart.rawValue), at: .zero)
         }
-        for slot in learners.indices where learners[slot].stage == .introduced { inform(slot, now: now) }
+        for slot in learners.indices where learners[slot].stage == .introduced { sendLeaderInfo(slot, now: now) }
     }
 
     private mutating func enter(_ next: Phase, now: Instant) {
@@ -307,11 +307,11 @@ package struct LeaderMachine: Sendable {
         guard phase == .awaitingEpochAcks else { return }
         supporters.insert(options.myID)
         considerEpochAcks(now: now)
-        sweep()
+        removeClosedLearners()
     }
 
     /// Sends LEADERINFO.
-    private mutating func inform(_ slot: Int, now: Instant) {
+    private mutating func sendLeaderInfo(_ slot: Int, now: Instant) {
         guard learners[slot].knowsEpochs else {
             // A legacy learner sends no ACKEPOCH, so its epoch and zxid are taken from its first packet.
             let zxid = learners[slot].lastZxid
@@ -335,7 +335,7 @@ package struct LeaderMachine: Sendable {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
         }
-        guard hear(ack.history, slot: slot) else { return }
+        guard checkHistoryID(ack.history, slot: slot) else { return }
         // A learner without data, or without a new promise, does not count towards the quorum.
         if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
             supporters.insert(voter)
@@ -353,7 +353,7 @@ package struct LeaderMachine: Sendable {
         guard phase == .awaitingEpochAcks, hasSupport else { return }
         // Check the deadline here too, because a paused leader has had no tick. Servers that have lost their disks rely
         // on this deadline.
-        guard now < phaseDeadline else { return stepDown(tooLate) }
+        guard now < phaseDeadline else { return stepDown(timeoutReason) }
         enter(.awaitingAcks, now: now)
         naming?.propose(in: epoch, behind: own.lastZxid, by: options.myID, quorum: quorum)
         if let naming { actions.append(.saveClaim(naming.claim)) }
@@ -379,13 +379,13 @@ package struct LeaderMachine: Sendable {
         countID(of: options.myID)
         synchroniseWaiting(now: now)
         considerActivation(now: now)
-        sweep()
+        removeClosedLearners()
     }
 
     // MARK: The id of the history
 
     /// Handles the history id in ACKEPOCH. Returns `false` if the learner was dropped because its id differs.
-    private mutating func hear(_ other: HistoryClaim?, slot: Int) -> Bool {
+    private mutating func checkHistoryID(_ other: HistoryClaim?, slot: Int) -> Bool {
         guard let other, let before = naming?.claim else { return true }
         if let id = naming?.rival(in: other) {
             drop(slot, .otherHistory(id))
@@ -445,7 +445,7 @@ package struct LeaderMachine: Sendable {
         {
             noticeProgress(slot)
         }
-        sweep()
+        removeClosedLearners()
     }
 
     /// A part of the logs was read, see ``LeaderAction/needHistory(_:after:through:isFirst:)``.
@@ -455,7 +455,7 @@ package struct LeaderMachine: Sendable {
         guard let slot = slot(of: link) else { return }
         let source = source(for: slot, now: now)
         if learners[slot].stream.historyRead(proposals, source, into: &actions) { noticeProgress(slot) }
-        sweep()
+        removeClosedLearners()
     }
 
     /// A snapshot that is exact at `zxid` is ready, and the machine sends SNAP. The caller then streams the snapshot,
@@ -463,14 +463,14 @@ package struct LeaderMachine: Sendable {
     package mutating func snapshotReady(_ link: LinkID, zxid: Zxid, now: Instant) {
         guard let slot = slot(of: link) else { return }
         learners[slot].stream.snapshotReady(at: zxid, source(for: slot, now: now), into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     /// The whole snapshot was given to the connection, its signature included.
     package mutating func snapshotSent(_ link: LinkID, now: Instant) {
         guard let slot = slot(of: link) else { return }
         learners[slot].stream.snapshotSent(source(for: slot, now: now), into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     /// - Parameter mayOpen: whether DIFF, TRUNC or SNAP may be sent. Only those need the history offer, which costs
@@ -509,7 +509,7 @@ package struct LeaderMachine: Sendable {
         switch phase {
         case .awaitingAcks: considerActivation(now: now)
         case .leading, .retiring:
-            welcome(slot, now: now)
+            sendUpToDate(slot, now: now)
             commitAcknowledged(now: now)
         default: break
         }
@@ -527,7 +527,7 @@ package struct LeaderMachine: Sendable {
             adoptPending(leader: leader, now: now)
             actions.append(.activate(epoch: epoch))
         }
-        for slot in learners.indices where learners[slot].stage == .acknowledged { welcome(slot, now: now) }
+        for slot in learners.indices where learners[slot].stage == .acknowledged { sendUpToDate(slot, now: now) }
         guard leader != options.myID else {
             if learners.contains(where: { $0.held != nil }) { confirm(now: now) }
             return admitHeld(now: now)
@@ -538,7 +538,7 @@ package struct LeaderMachine: Sendable {
     }
 
     /// Sends UPTODATE.
-    private mutating func welcome(_ slot: Int, now: Instant) {
+    private mutating func sendUpToDate(_ slot: Int, now: Instant) {
         learners[slot].enter(.serving, now: now)
         let claim = learners[slot].knowsIDs ? naming?.claim : nil
         learners[slot].stream.send(QuorumPacket(.upToDate, data: claim?.data).bytes, into: &actions)
@@ -561,7 +561,7 @@ package struct LeaderMachine: Sendable {
         guard phase == .leading, !proposals.isEmpty else { return }
         for proposal in proposals { tracker.append(proposal) }
         learners.propose(proposals, now: now, into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     /// The leader's log is durable up to `zxid`, which counts as the leader's own acknowledgement.
@@ -569,7 +569,7 @@ package struct LeaderMachine: Sendable {
         guard phase == .leading else { return }
         tracker.acknowledge(zxid, by: options.myID)
         commitAcknowledged(now: now)
-        sweep()
+        removeClosedLearners()
     }
 
     /// Handles an ACK, and returns whether it acknowledges a proposal.
@@ -601,7 +601,7 @@ package struct LeaderMachine: Sendable {
     package mutating func commitMore(now: Instant) {
         guard hasMoreToCommit else { return }
         commitAcknowledged(now: now)
-        sweep()
+        removeClosedLearners()
     }
 
     /// Commits, in order, the proposals that a quorum has acknowledged.
@@ -697,7 +697,7 @@ package struct LeaderMachine: Sendable {
     package mutating func answer(_ answer: RevalidationAnswer, on link: LinkID, now: Instant) {
         guard let slot = slot(of: link), learners[slot].stage == .serving else { return }
         learners[slot].stream.send(QuorumPacket(.revalidate, data: answer.data).bytes, into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     /// Handles a sync that a learner has forwarded. The reply goes after the COMMIT of `last` and before the next
@@ -717,7 +717,7 @@ package struct LeaderMachine: Sendable {
         learners[slot].addSync(behind: last, asked: asked, lastPing: lease.lastPing)
         learners[slot].answerSyncs(committed: tracker.lastCommitted, askedThrough: leadsThrough, into: &actions)
         if !isQuorum { confirmForSync(now: now) }
-        sweep()
+        removeClosedLearners()
     }
 
     /// Whether a forwarded sync waits for a transaction that is now committed.
@@ -739,7 +739,7 @@ package struct LeaderMachine: Sendable {
     /// - Parameter extraBeats: how many heartbeats more than usual servers may miss.
     package mutating func tick(now: Instant, extraBeats: Int = 0) {
         guard phase != .steppedDown else { return }
-        if phase < .leading, now >= phaseDeadline { return stepDown(tooLate) }
+        if phase < .leading, now >= phaseDeadline { return stepDown(timeoutReason) }
         if phase >= .leading, now >= nextBeat { beat(now: now, limit: EnsembleOptions.beatsPerTimeout + extraBeats) }
         guard phase != .steppedDown else { return }
         if now >= lease.nextPing { pingAll(now: now) }
@@ -751,7 +751,7 @@ package struct LeaderMachine: Sendable {
             if let end = learners[slot].timeout(options, committed: tracker.lastCommitted, now: now) { drop(slot, end) }
         }
         if phase == .leading || phase == .retiring { pingAll(now: now) }
-        sweep()
+        removeClosedLearners()
         if !isRelay { checkQuorum(now: now) }
     }
 
@@ -769,7 +769,7 @@ package struct LeaderMachine: Sendable {
         stepDown("server \(server) looks for a leader again")
     }
 
-    private var tooLate: String {
+    private var timeoutReason: String {
         let missing =
             switch phase {
             case .gatheringEpochs: "no quorum has connected"
@@ -888,7 +888,7 @@ package struct LeaderMachine: Sendable {
         for slot in learners.indices where learners[slot].stage == .epochAcknowledged && !isAhead(slot) {
             synchronise(slot, now: now)
         }
-        sweep()
+        removeClosedLearners()
     }
 
     /// Whether an observer already has transactions of this epoch that this relay has not committed yet. They will
@@ -901,7 +901,7 @@ package struct LeaderMachine: Sendable {
     package mutating func answerSync(on link: LinkID) {
         guard let slot = learners.slot(of: link), learners[slot].stage == .serving else { return }
         learners[slot].stream.send(ConnectedLearner.syncAnswer, into: &actions)
-        sweep()
+        removeClosedLearners()
     }
 
     /// Tells a relay that a new configuration is in force.
@@ -917,10 +917,10 @@ package struct LeaderMachine: Sendable {
 
     private func slot(of link: LinkID) -> Int? { phase == .steppedDown ? nil : learners.slot(of: link) }
 
-    private mutating func drop(_ slot: Int, _ end: LinkEnd) { learners[slot].stream.close(end, into: &actions) }
+    private mutating func drop(_ slot: Int, _ end: LinkCloseReason) { learners[slot].stream.close(end, into: &actions) }
 
     /// Removes closed connections. It runs at the end of an event, so that slot numbers stay valid during the event.
-    private mutating func sweep() { if learners.removeClosed() { updateLease() } }
+    private mutating func removeClosedLearners() { if learners.removeClosed() { updateLease() } }
 
     private mutating func stepDown(_ reason: String) {
         guard phase != .steppedDown else { return }

@@ -39,7 +39,7 @@ struct LearnerSet: Sendable {
     mutating func accept(_ link: LinkID, _ options: EnsembleOptions, now: Instant, into actions: inout [LeaderAction]) {
         guard slot(of: link) == nil else { return }
         if learners.count >= options.learnerLinkLimit {
-            let end = LinkEnd.tooManyLinks(options.learnerLinkLimit)
+            let end = LinkCloseReason.tooManyLinks(options.learnerLinkLimit)
             // Real learners identify themselves at once, so evict the oldest connection that has not.
             guard let silent = learners.firstIndex(where: { $0.stage == .connected }) else {
                 return actions.append(.close(link, end))

@@ -105,7 +105,7 @@ struct LearnerStream: Sendable {
     }
 
     /// - Parameter end: `nil` if the learner has closed the connection.
-    mutating func close(_ end: LinkEnd?, into actions: inout [LeaderAction]) {
+    mutating func close(_ end: LinkCloseReason?, into actions: inout [LeaderAction]) {
         guard !exchange(&isClosed, with: true), let end else { return }
         actions += [.close(link, end), .log(ServerEvent(.warning, "learner \(serverID): \(end)"))]
     }

@@ -39,7 +39,7 @@ struct Authenticator: Sendable {
     /// The server's options, including the current users, which can be reloaded at run time.
     private(set) var options: ServerOptions
     var audit = AuditTrail()
-    private var ledger = AccessLedger()
+    private var refusalLines = AccessLedger()
     private var openNodeLines = LogRateLimiter(1)
     private var hasWarnedOfPassword = false
 
@@ -230,7 +230,7 @@ struct Authenticator: Sendable {
         } else {
             connections.statistics.authenticationFailures += 1
         }
-        guard let reason = ledger.reason(for: refusal, now: connections.now) else { return }
+        guard let reason = refusalLines.reason(for: refusal, now: connections.now) else { return }
         let whom =
             switch refusal.port {
             case .client: refusal.peer

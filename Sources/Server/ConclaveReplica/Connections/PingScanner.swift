@@ -28,7 +28,7 @@ struct PingScanner: Sendable {
         {
             unscannedBytes = reader.remaining
             if header.operation == .closeSession { hasSeenClose = true }
-            guard Self.isSignOfLife(header) else { continue }
+            guard Self.isPingOrHeartbeat(header) else { continue }
             foundCount += 1
             return header
         }
@@ -38,12 +38,12 @@ struct PingScanner: Sendable {
     /// Whether the frame that has just been taken from the input was found and answered ahead of its turn.
     @inline(__always)
     mutating func hasFound(_ header: RequestHeader) -> Bool {
-        guard foundCount > 0, Self.isSignOfLife(header) else { return false }
+        guard foundCount > 0, Self.isPingOrHeartbeat(header) else { return false }
         foundCount -= 1
         return true
     }
 
-    private static func isSignOfLife(_ header: RequestHeader) -> Bool {
+    private static func isPingOrHeartbeat(_ header: RequestHeader) -> Bool {
         header.xid == ReservedXid.ping && header.operation == .ping
             || header.xid == ReservedXid.heartbeat && header.operation == .exists
     }

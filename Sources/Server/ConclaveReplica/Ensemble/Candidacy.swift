@@ -28,8 +28,8 @@ struct Candidacy: Sendable {
     /// The leader that recent attempts could not reach, and the number of those attempts.
     private var unreached: (leader: ServerID, count: Int)?
 
-    private let firstPatienceMilliseconds: Int64
-    private let longestPatienceMilliseconds: Int64
+    private let initialTimeoutMilliseconds: Int64
+    private let maximumTimeoutMilliseconds: Int64
     private let leaseMilliseconds: Int64
 
     init(_ options: EnsembleOptions, now: Instant) {
@@ -38,12 +38,12 @@ struct Candidacy: Sendable {
         boundUntil = now.advanced(byMilliseconds: options.leaseMilliseconds)
         // Without a leader timeout, allow at least half a second, which a busy disk may need.
         let timeout = options.leaderTimeoutMilliseconds
-        firstPatienceMilliseconds = timeout > 0 ? timeout : max(500, options.tickMilliseconds / 2)
-        longestPatienceMilliseconds = max(firstPatienceMilliseconds, min(options.initMilliseconds, 3_600_000))
+        initialTimeoutMilliseconds = timeout > 0 ? timeout : max(500, options.tickMilliseconds / 2)
+        maximumTimeoutMilliseconds = max(initialTimeoutMilliseconds, min(options.initMilliseconds, 3_600_000))
     }
 
     /// The minimum time that an elected server waits for its disk or its followers. Slow syncs extend the wait.
-    var patienceMilliseconds: Int64 { min(firstPatienceMilliseconds << failures, longestPatienceMilliseconds) }
+    var roleTimeoutMilliseconds: Int64 { min(initialTimeoutMilliseconds << failures, maximumTimeoutMilliseconds) }
 
     /// How many extra heartbeats may be missed after repeated failed attempts. A single failure is blamed on the leader
     /// and adds none.
@@ -103,7 +103,7 @@ struct Candidacy: Sendable {
         let leader = hasReached ? nil : followed
         guard let since = attemptSince.take() else { return }
         // A longer timeout does not help if the leader's port was unreachable, so that case is not counted.
-        if leader == nil, now.milliseconds(since: since) >= firstPatienceMilliseconds / 2 {
+        if leader == nil, now.milliseconds(since: since) >= initialTimeoutMilliseconds / 2 {
             failures = min(failures + 1, 5)
         }
         unreached = leader.map { ($0, unreached?.leader == $0 ? (unreached?.count ?? 0) + 1 : 1) }
@@ -113,7 +113,7 @@ struct Candidacy: Sendable {
 
     /// Withdraws this server's candidacy for long enough that the other servers can elect a leader.
     mutating func standAside(roundTripMilliseconds: Int64, now: Instant) {
-        let end = now.advanced(byMilliseconds: 2 * firstPatienceMilliseconds + 4 * roundTripMilliseconds)
+        let end = now.advanced(byMilliseconds: 2 * initialTimeoutMilliseconds + 4 * roundTripMilliseconds)
         asideUntil = max(asideUntil, end)
     }
 }

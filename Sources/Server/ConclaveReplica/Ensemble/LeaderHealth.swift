@@ -12,7 +12,7 @@ import ConclaveWire
 /// is not blamed on the disk.
 struct LeaderHealth: Sendable {
     /// A stall of the server's disk or processor.
-    struct Complaint: Sendable, CustomStringConvertible {
+    struct Slowdown: Sendable, CustomStringConvertible {
         enum Resource { case disk, processor }
 
         let resource: Resource
@@ -38,16 +38,16 @@ struct LeaderHealth: Sendable {
     var processor = ProcessorShare()
     private(set) var lastBeat = Instant.start
     /// The disk write that recent beats have found pending, identified by its start time, and its stall so far.
-    private var stall: (write: Instant, complaint: Complaint)?
+    private var stall: (write: Instant, slowdown: Slowdown)?
 
     /// - Parameter write: the start time of the disk write that blocks the server; `nil` if there is none.
     /// - Returns: the stalls that have lasted at least since the previous beat.
-    mutating func beat(milliseconds: Int64, write: Instant?, now: Instant) -> [Complaint] {
+    mutating func beat(milliseconds: Int64, write: Instant?, now: Instant) -> [Slowdown] {
         lastBeat = now
-        let before = stall?.write == write ? stall?.complaint : nil
+        let before = stall?.write == write ? stall?.slowdown : nil
         let waited = (before?.milliseconds ?? 0) + milliseconds
-        stall = write.map { ($0, Complaint(resource: .disk, since: before?.since ?? now, milliseconds: waited)) }
-        return [before == nil ? nil : stall?.complaint, processor.starvation].compactMap(\.self)
+        stall = write.map { ($0, Slowdown(resource: .disk, since: before?.since ?? now, milliseconds: waited)) }
+        return [before == nil ? nil : stall?.slowdown, processor.starvation].compactMap(\.self)
     }
 
     /// Whether a quorum of the other voters would do better.
@@ -56,19 +56,19 @@ struct LeaderHealth: Sendable {
     ///   - assumedSync: stands for the syncs of voters that report no delays, such as Apache's servers.
     ///   - limit: after a disk stall of this length, any voter that answers counts as better.
     static func othersDoBetter(
-        than complaint: Complaint, _ elector: borrowing Elector, assumedSyncMilliseconds assumedSync: Int64,
+        than slowdown: Slowdown, _ elector: borrowing Elector, assumedSyncMilliseconds assumedSync: Int64,
         limitMilliseconds limit: Int64, now: Instant
     ) -> Bool {
         let monitor = elector.monitor
         // If an earlier leader has starved too, the load follows the leader wherever it runs.
-        if complaint.resource == .processor, monitor.hasAnybodyStarved(now: now) { return false }
+        if slowdown.resource == .processor, monitor.hasAnyServerStarved(now: now) { return false }
         return elector.machine.othersFormQuorum { voter in
             let report = monitor.report(of: voter)
-            if let report, report.askedAt < complaint.since { return false }
-            switch complaint.resource {
+            if let report, report.askedAt < slowdown.since { return false }
+            switch slowdown.resource {
             case .disk:
                 let sync = report?.delays.syncMilliseconds ?? assumedSync
-                return sync <= complaint.milliseconds / syncFactor || complaint.milliseconds >= limit
+                return sync <= slowdown.milliseconds / syncFactor || slowdown.milliseconds >= limit
             case .processor: return report?.delays.processorWaitPercent ?? 100 < healthyWaitPercent
             }
         }
@@ -103,7 +103,7 @@ struct ProcessorShare: Sendable {
 
     /// The current CPU starvation, if any. A single sample counts as zero duration, because the whole machine may have
     /// paused.
-    var starvation: LeaderHealth.Complaint? {
+    var starvation: LeaderHealth.Slowdown? {
         guard let starved, let end = last?.at else { return nil }
         let milliseconds = end == starved.firstSample ? 0 : end.milliseconds(since: starved.start)
         return .init(resource: .processor, since: starved.firstSample, milliseconds: milliseconds)

@@ -14,15 +14,15 @@ struct Lineage: Sendable {
     private var nextNote = Instant.start
     private var random = SeededRandom(seed: 0)
     /// Whether a digest mismatch has shown that the tree is corrupt.
-    var isWrong = false
-    private var parting: Parting?
+    var isTreeCorrupt = false
+    private var divergence: Divergence?
     /// The leader whose snapshot last replaced all local files. Later digest mismatches under that leader are blamed on
     /// it.
     private(set) var donor: ServerID?
     /// The lineage that recovery read from disk at startup.
     private var stored = StoredLineage()
 
-    private(set) var alarm = RivalAlarm()
+    private(set) var alarm = HistoryMismatchAlarm()
 
     private static let noteGapMilliseconds: Int64 = 1_000
 
@@ -46,7 +46,7 @@ struct Lineage: Sendable {
         }
         let isRecorded = found == stored.record && found != nil && data.soundness == .whole
         if !isRecorded, !wasAlone, data.soundness != .empty { mayHaveMet(others) }
-        if isSuperseded { alarm.callAtOnce(about: nil) }
+        if isSuperseded { alarm.alertNow(about: nil) }
     }
 
     // MARK: The record
@@ -98,14 +98,14 @@ struct Lineage: Sendable {
         (record.claim, record.epoch) = (.settled(HistoryID(random: random.next())), epoch ?? record.epoch)
     }
 
-    func own(digest: Int64?) -> OwnHistory {
-        OwnHistory(
+    func own(digest: Int64?) -> LocalHistory {
+        LocalHistory(
             claim, trail: record.trail, committed: committed, wasAlone: record.company == .alone, digest: digest,
-            isWrong: isWrong)
+            isTreeCorrupt: isTreeCorrupt)
     }
 
-    mutating func naming(digest: Int64?) -> HistoryNaming {
-        HistoryNaming(record.claim, trail: record.trail, digest: digest, random: &random)
+    mutating func naming(digest: Int64?) -> HistoryIDAgreement {
+        HistoryIDAgreement(record.claim, trail: record.trail, digest: digest, random: &random)
     }
 
     // MARK: Other histories
@@ -113,16 +113,18 @@ struct Lineage: Sendable {
     /// Whether the operator has replaced this history by another, so that its data are stale.
     var isSuperseded: Bool { record.successor != nil }
 
-    mutating func supersede(by rival: RivalAlarm.Rival) {
+    mutating func supersede(by rival: HistoryMismatchAlarm.Rival) {
         record.successor = rival.id
-        alarm.callAtOnce(about: rival)
+        alarm.alertNow(about: rival)
     }
 
     /// Records a server with a different history id, and returns a rate-limited warning for the operator.
-    mutating func met(_ rival: RivalAlarm.Rival, isInTheWay: Bool, own last: HistoryGreeting.LastWrite, now: Instant)
+    mutating func met(
+        _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistoryGreeting.LastWrite, now: Instant
+    )
         -> ServerEvent?
     {
-        guard alarm.met(rival, isInTheWay: isInTheWay, now: now), let own = claim.settledID else { return nil }
+        guard alarm.met(rival, blocksElection: blocksElection, now: now), let own = claim.settledID else { return nil }
         return ServerEvent(
             .warning,
             "cluster id mismatch: \(rival), and this one \(own) (\(last)): they do not vote together, and both keep their files"
@@ -132,7 +134,7 @@ struct Lineage: Sendable {
     /// Returns a periodic error with advice for the operator while a history mismatch leaves this server without a
     /// leader.
     mutating func alert(own last: HistoryGreeting.LastWrite, now: Instant) -> ServerEvent? {
-        guard now >= alarm.nextCall else { return nil }
+        guard now >= alarm.nextAlert else { return nil }
         alarm.called(now: now)
         guard let own = claim.settledID, let other = record.successor ?? alarm.rival?.id else { return nil }
         let sides = "its history is \(own) (\(last))" + (alarm.rival.map { ", and \($0)" } ?? "")
@@ -154,7 +156,7 @@ struct Lineage: Sendable {
     mutating func served(through zxid: Zxid) { if zxid.counter != 0 { committed = zxid } }
 
     /// Returns the committed zxid to write to disk if it has changed, at most once a second or at shutdown.
-    mutating func takeNote(isLast: Bool, now: Instant) -> Zxid? {
+    mutating func takeCommittedToSave(isLast: Bool, now: Instant) -> Zxid? {
         guard committed != noted, isLast || now >= nextNote else { return nil }
         (noted, nextNote) = (committed, now.advanced(byMilliseconds: Self.noteGapMilliseconds))
         return committed
@@ -163,13 +165,13 @@ struct Lineage: Sendable {
     // MARK: Preserving replaced data
 
     /// Records which data to preserve, and returns the log event that says where they are kept.
-    mutating func keep(_ found: Parting) -> ServerEvent {
+    mutating func keep(_ found: Divergence) -> ServerEvent {
         switch found {
         case .tail(let zxid):
-            parting = found.merged(with: parting)
+            divergence = found.merged(with: divergence)
             return ServerEvent(.info, "keeps the truncated transactions after \(zxid) in \(stored.keptIn)")
         case .everything(let reason):
-            parting = found
+            divergence = found
             return ServerEvent(
                 .error,
                 "\(reason); it takes the leader's tree, and keeps its own files in a new folder of \(stored.keptIn)",
@@ -179,7 +181,7 @@ struct Lineage: Sendable {
 
     /// The data that storage must preserve when it installs the leader's snapshot.
     var keeping: Keeping? {
-        switch parting {
+        switch divergence {
         case .tail(let zxid): .tail(behind: zxid)
         case .everything: .everything
         case nil: nil
@@ -190,8 +192,8 @@ struct Lineage: Sendable {
     /// - Parameter knowsIDs: whether the leader supports history ids. If not, the id of the new history is unknown.
     /// - Returns: whether this repaired a corrupt or diverged tree.
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
-        defer { (parting, isWrong) = (nil, false) }
-        guard keeping == .everything else { return isWrong }
+        defer { (divergence, isTreeCorrupt) = (nil, false) }
+        guard keeping == .everything else { return isTreeCorrupt }
         (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochTrail())
         if !knowsIDs { (record.claim, record.ancestors) = (.unnamed, []) }
         return true
@@ -200,7 +202,7 @@ struct Lineage: Sendable {
     /// Records that the server serves with a quorum, so that its history is the ensemble's.
     /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support history ids.
     mutating func joined(_ trail: EpochTrail?) {
-        (parting, isWrong) = (nil, false)
+        (divergence, isTreeCorrupt) = (nil, false)
         alarm.clear()
         record.trail = trail ?? record.trail
     }

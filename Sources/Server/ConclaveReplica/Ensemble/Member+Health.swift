@@ -27,7 +27,7 @@ extension Member {
     /// Whether this server should enter an election without being a candidate, because its disk has stalled already.
     var isTooSlowToLead: Bool {
         let waited = now.milliseconds(since: diskWaitsSince ?? now)
-        return waited >= patienceMilliseconds
+        return waited >= roleTimeoutMilliseconds
             && othersDoBetter(than: .init(resource: .disk, since: .start, milliseconds: waited))
     }
 
@@ -41,21 +41,21 @@ extension Member {
     /// - Returns: the reason to step down, if there is one.
     mutating func checkHealth(isDispensable: Bool = true) -> String? {
         guard now >= nextHealthBeat else { return nil }
-        let complaints = health.beat(milliseconds: healthBeatMilliseconds, write: blockingWrite, now: now)
-        guard !complaints.isEmpty || server.role != .leader else { return nil }
+        let slowdowns = health.beat(milliseconds: healthBeatMilliseconds, write: blockingWrite, now: now)
+        guard !slowdowns.isEmpty || server.role != .leader else { return nil }
         for voter in membership.otherVoters where elector.monitor.settings(of: voter) != nil {
             elector.ask(voter, now: now)
         }
         let roundTrip = elector.roundTripMilliseconds
-        for complaint in complaints where isDispensable {
+        for slowdown in slowdowns where isDispensable {
             // CPU starvation gets a limit two beats shorter, because a starved thread samples rarely and would notice
             // the full timeout too late.
-            let beats = Int64(EnsembleOptions.beatsPerTimeout - (complaint.resource == .disk ? 0 : 2))
+            let beats = Int64(EnsembleOptions.beatsPerTimeout - (slowdown.resource == .disk ? 0 : 2))
             let limit = (beats + roundTrip / healthBeatMilliseconds) * healthBeatMilliseconds
-            guard complaint.milliseconds >= limit, othersDoBetter(than: complaint) else { continue }
-            if complaint.resource == .processor { elector.starved(now: now) }
+            guard slowdown.milliseconds >= limit, othersDoBetter(than: slowdown) else { continue }
+            if slowdown.resource == .processor { elector.starved(now: now) }
             candidacy.standAside(roundTripMilliseconds: roundTrip, now: now)
-            return complaint.description
+            return slowdown.description
         }
         return nil
     }
@@ -63,9 +63,9 @@ extension Member {
     /// Whether a quorum of the other voters is much faster. If peers report no delays, a serving leader may stall for
     /// all of `syncLimit`, because writes commit without its disk. A stalled candidate blocks the ensemble, so it
     /// assumes that those peers' disks are as fast as its own used to be.
-    private func othersDoBetter(than complaint: LeaderHealth.Complaint) -> Bool {
+    private func othersDoBetter(than slowdown: LeaderHealth.Slowdown) -> Bool {
         LeaderHealth.othersDoBetter(
-            than: complaint, elector,
+            than: slowdown, elector,
             assumedSyncMilliseconds: server.role == .leader ? .max : storage.slowestSyncMilliseconds,
             limitMilliseconds: options.syncMilliseconds, now: now)
     }
@@ -77,13 +77,15 @@ extension Member {
         return isBlocking ? storage.writesSince : nil
     }
 
-    private var patienceMilliseconds: Int64 {
-        guard server.role == .leader else { return candidacy.patienceMilliseconds }
+    private var roleTimeoutMilliseconds: Int64 {
+        guard server.role == .leader else { return candidacy.roleTimeoutMilliseconds }
         let timeout = options.leaderTimeoutMilliseconds
         return min(timeout > 0 ? timeout : .max, options.syncMilliseconds)
     }
 
-    private var healthBeatMilliseconds: Int64 { max(1, patienceMilliseconds / Int64(EnsembleOptions.beatsPerTimeout)) }
+    private var healthBeatMilliseconds: Int64 {
+        max(1, roleTimeoutMilliseconds / Int64(EnsembleOptions.beatsPerTimeout))
+    }
 
     private var nextHealthBeat: Instant {
         max(health.lastBeat, candidacy.attemptSince ?? .start).advanced(byMilliseconds: healthBeatMilliseconds)

@@ -46,7 +46,7 @@ package struct ServerInspector {
     /// Since when the oldest write waits for its sync; `nil` if none does.
     package var diskWaitsSince: Instant? { replica.member.diskWaitsSince }
     /// Whether the server's data are missing or corrupt, and must be fetched from other servers.
-    package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.lineage.isWrong }
+    package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.lineage.isTreeCorrupt }
 
     /// The followers and observers that replicate from this server.
     package var learners: [LearnerReport] {

@@ -12,7 +12,7 @@ struct Leading: Sendable {
     private(set) var proposalSizes = ProposalSizes()
     /// The proposals that are held back until the pending reconfiguration is committed.
     private var afterChange: [Proposal] = []
-    private var sessionAnswers = SessionAnswers()
+    private var revalidationReplies = SessionAnswers()
     /// The proposals of the current step. The array is reused to avoid allocations.
     private var batch: [Proposal] = []
 
@@ -22,7 +22,7 @@ struct Leading: Sendable {
             options: member.options, configuration: member.membership.configuration,
             lastSeen: member.membership.pending,
             acceptedEpoch: log.acceptedEpoch, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
-            history: log.recent, naming: member.makeNaming(), now: now)
+            history: log.recent, naming: member.makeIDAgreement(), now: now)
         hub = LearnerHub(machine)
         for (link, bytes) in member.earlyLinks.take() {
             hub.accept(link, now: now)
@@ -162,9 +162,11 @@ struct Leading: Sendable {
             revalidate(session, of: nil, timeoutMilliseconds: timeout, isPing: isPing, &member)
             moved = true
         }
-        guard !sessionAnswers.isEmpty, let followed = hub.machine.followedAt else { return moved }
-        sessionAnswers.committed(through: member.server.tree.lastProcessed) { member.server.tree.sessions[$0] != nil }
-        while let entry = sessionAnswers.next(followedAt: followed) {
+        guard !revalidationReplies.isEmpty, let followed = hub.machine.followedAt else { return moved }
+        revalidationReplies.committed(through: member.server.tree.lastProcessed) {
+            member.server.tree.sessions[$0] != nil
+        }
+        while let entry = revalidationReplies.next(followedAt: followed) {
             let answer = entry.answer
             if let link = entry.link {
                 hub.machine.answer(answer, on: link, now: member.now)
@@ -179,12 +181,12 @@ struct Leading: Sendable {
     private mutating func revalidate(
         _ session: SessionID, of link: LinkID?, timeoutMilliseconds: Int32, isPing: Bool, _ member: inout Member
     ) {
-        let place = link.map { SessionPlace.learner($0.rawValue) } ?? .here
+        let place = link.map { SessionOwner.learner($0.rawValue) } ?? .here
         let isValid = member.server.revalidate(
             session, by: place, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing, at: member.moment)
         let answer = RevalidationAnswer(session: session, isValid: isValid)
         let write = isValid && !isPing && link != nil ? member.server.lastWriteInFlight(of: session) : nil
-        sessionAnswers.append(.init(asked: member.now, link: link, answer: answer), behind: write)
+        revalidationReplies.append(.init(asked: member.now, link: link, answer: answer), behind: write)
         hub.machine.confirm(now: member.now)
     }
 
@@ -228,7 +230,7 @@ struct Leading: Sendable {
         else { return .distantFuture }
         // Wait longer if the others have no quorum without this server. It may have the newest log, and then no other
         // server can lead.
-        let least = member.candidacy.patienceMilliseconds * (elector.machine.othersFormQuorum() ? 1 : 4)
+        let least = member.candidacy.roleTimeoutMilliseconds * (elector.machine.othersFormQuorum() ? 1 : 4)
         let patience = max(least, member.diskAllowanceMilliseconds)
         let isChosen = options.maximumWaitForEpochMilliseconds > EnsembleOptions.defaultWaitForEpochMilliseconds
         return since.advanced(byMilliseconds: max(patience, isChosen ? options.maximumWaitForEpochMilliseconds : 0))

@@ -41,7 +41,7 @@ struct LearnerHub: Sendable {
         case .sendLater(let link, let bytes): member.actions.append(.link(.sendLater(link, bytes)))
         case .close(let link, let end):
             links.removeAll { $0 == link }
-            member.storage.forgetHistoryQuestions(of: link)
+            member.storage.cancelLogReads(of: link)
             member.close(link, "\(end)")
         case .needSnapshot(let link):
             member.snapshots.send(to: link)
@@ -60,6 +60,6 @@ struct LearnerHub: Sendable {
 
     func end(_ member: inout Member) {
         for link in links { member.close(link, "the role has ended") }
-        member.storage.forgetHistoryQuestions(of: nil)
+        member.storage.cancelLogReads(of: nil)
     }
 }

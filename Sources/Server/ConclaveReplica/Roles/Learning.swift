@@ -168,7 +168,7 @@ struct Learning: Sendable {
     /// - Returns: the reason to end the role, if there is one.
     mutating func truncated(_ member: inout Member) -> String? {
         if let offer = machine.offer, offer.shared == member.log.lastLogged, let theirs = offer.digest,
-            let digest = member.digest, digest != theirs, let reason = distrustTree(&member)
+            let digest = member.digest, digest != theirs, let reason = markTreeCorrupt(&member)
         {
             return reason
         }
@@ -178,8 +178,8 @@ struct Learning: Sendable {
 
     /// Treats a digest mismatch as local corruption, unless this leader supplied the tree or lacks history ids. An
     /// Apache server's digest can go wrong when it catches up under load.
-    func distrustTree(_ member: inout Member) -> String? {
-        machine.offer != nil && machine.leader != member.lineage.donor ? member.distrustTree() : nil
+    func markTreeCorrupt(_ member: inout Member) -> String? {
+        machine.offer != nil && machine.leader != member.lineage.donor ? member.markTreeCorrupt() : nil
     }
 
     // MARK: A turn
@@ -203,7 +203,7 @@ struct Learning: Sendable {
             if let reason = perform(action, &member) { return .ended(reason) }
             // Check after every action, so that a server with a corrupt tree neither begins to serve nor acknowledges
             // more.
-            if member.server.takeDigestMismatch(), let reason = distrustTree(&member) { return .ended(reason) }
+            if member.server.takeDigestMismatch(), let reason = markTreeCorrupt(&member) { return .ended(reason) }
         }
         let moved = serveObservers(&member) || !calls.isEmpty || !actions.isEmpty
         if !actions.isEmpty { actions.removeAll(keepingCapacity: true) }
@@ -241,10 +241,10 @@ struct Learning: Sendable {
         case .saveClaim(let claim):
             member.updateLineage { $0.claim = claim }
             relay?.machine.announce(claim)
-        case .keep(let parting): member.actions.append(.log(member.lineage.keep(parting)))
+        case .keep(let divergence): member.actions.append(.log(member.lineage.keep(divergence)))
         case .nameHistory: member.updateLineage { $0.rename() }
         case .otherHistory(let id): member.met(id, of: machine.leader)
-        case .truncate(let zxid): member.storage.add(.reload(cuttingTo: zxid))
+        case .truncate(let zxid): member.storage.add(.reload(truncatingTo: zxid))
         case .beginSnapshot: beginSnapshot(&member)
         case .loadSnapshot(let batch): member.server.withTree { batch.load(into: &$0) }
         case .endSnapshot(let zxid): endSnapshot(zxid, &member)
@@ -262,7 +262,7 @@ struct Learning: Sendable {
         case .pingReceived:
             member.candidacy.grantLease(now: now)
             machine.answerPing(member.server.takeTouches())
-        case .signOfLifeDue: machine.giveSignOfLife(member.server.takeTouches())
+        case .heartbeatDue: machine.sendHeartbeat(member.server.takeTouches())
         case .syncAnswered:
             if let observer = member.server.syncAnswered(at: moment) {
                 relay?.machine.answerSync(on: LinkID(rawValue: observer))
@@ -315,14 +315,14 @@ struct Learning: Sendable {
         if machine.offer == nil, member.lineage.claim.settledID == nil, let id = member.elector.establishedID {
             member.updateLineage { $0.claim = .proposed(id, epoch: epoch) }
         }
-        member.noteCompany()
+        member.recordSoleVoter()
         member.serve(as: role, in: epoch, leaderConfirmsSessions: machine.leaderConfirmsSessions)
         member.actions.log(.info, "follows server \(machine.leader) in epoch \(epoch)", .following)
         if member.options.observerPort != nil, role == .follower {
             let relaying = LeaderMachine(
                 relayingIn: epoch, confirmsSessions: machine.leaderConfirmsSessions, options: member.options,
                 configuration: member.membership.configuration, lastZxid: member.server.tree.lastProcessed,
-                history: member.log.recent, naming: member.makeNaming(), now: member.now)
+                history: member.log.recent, naming: member.makeIDAgreement(), now: member.now)
             relay = LearnerHub(relaying)
         }
         member.actions.append(.roleChanged(role))

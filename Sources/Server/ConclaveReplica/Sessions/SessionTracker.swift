@@ -3,7 +3,7 @@ import ConclaveTree
 import ConclaveWire
 
 /// The server to which a session is connected, as the leader sees it.
-package enum SessionPlace: Equatable, Sendable {
+package enum SessionOwner: Equatable, Sendable {
     /// The session is connected to the leader itself.
     case here
     /// The session is connected to the learner with this link id.
@@ -27,7 +27,7 @@ struct SessionTracker: Sendable {
     private let options: ServerOptions
     private var ids: SessionIDGenerator
     /// On a leader, the server to which each session is connected, as far as that is known.
-    private var places: [SessionID: SessionPlace] = [:]
+    private var places: [SessionID: SessionOwner] = [:]
     /// On a learner, the connections that wait for the leader to create their sessions.
     private var joining: [SessionID: ConnectionID] = [:]
 
@@ -297,7 +297,7 @@ struct SessionTracker: Sendable {
     ///   the client may rely on.
     /// - Returns: whether the session is alive. If so, it now belongs to `place`.
     mutating func revalidate(
-        _ session: SessionID, by place: SessionPlace, timeoutMilliseconds told: Int32, isPing: Bool,
+        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32, isPing: Bool,
         _ connections: inout ConnectionTable, _ pipeline: CommitPipeline
     ) -> Bool {
         guard isAlive(session, pipeline) else { return false }
@@ -310,7 +310,7 @@ struct SessionTracker: Sendable {
     }
 
     mutating func create(
-        forwarded request: ForwardedRequest, from place: SessionPlace, _ connections: inout ConnectionTable,
+        forwarded request: ForwardedRequest, from place: SessionOwner, _ connections: inout ConnectionTable,
         _ pipeline: inout CommitPipeline
     ) {
         guard pipeline.tree.sessions.count < options.sessionLimit else {
@@ -325,7 +325,7 @@ struct SessionTracker: Sendable {
     }
 
     /// Returns the error for a forwarded write; `nil` if its session may write through that learner.
-    mutating func refusal(of request: ForwardedRequest, from place: SessionPlace, _ pipeline: CommitPipeline)
+    mutating func refusal(of request: ForwardedRequest, from place: SessionOwner, _ pipeline: CommitPipeline)
         -> ZooKeeperError.Code?
     {
         let isGlobal = isAlive(request.session, pipeline)
@@ -339,7 +339,7 @@ struct SessionTracker: Sendable {
     }
 
     private mutating func propose(
-        _ session: SessionID, _ timeout: Int32, at place: SessionPlace, now: Instant, _ pipeline: inout CommitPipeline
+        _ session: SessionID, _ timeout: Int32, at place: SessionOwner, now: Instant, _ pipeline: inout CommitPipeline
     ) {
         expiry.add(session, timeoutMilliseconds: Int64(timeout), now: now)
         places[session] = place

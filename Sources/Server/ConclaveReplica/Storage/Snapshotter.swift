@@ -65,7 +65,7 @@ struct Snapshotter: Sendable {
 
     var isRunning: Bool { job != nil }
     /// Whether a restart would replay so many transactions that a snapshot at shutdown is worthwhile.
-    var isWorthItAtTheEnd: Bool { transactionsToReplay > rules.replayLimit }
+    var isDueAtShutdown: Bool { transactionsToReplay > rules.replayLimit }
 
     func isWanted(now: Instant) -> Bool { !waiters.isEmpty || isDue && now >= notBefore }
 

@@ -50,7 +50,7 @@ package struct StoragePerformer<D: Disk> {
         case .noteCommitted(let zxid):
             try store.noteCommitted(zxid)
             return nil
-        case .reload(let zxid): return try reload(cuttingTo: zxid)
+        case .reload(let zxid): return try reload(truncatingTo: zxid)
         case .readHistory(let question): return .historyRead(question.link, try history(question))
         case .snapshot(let request, let serial), .receivedSnapshot(let request, let serial):
             return .snapshot(try perform(request), serial: serial)
@@ -99,7 +99,7 @@ package struct StoragePerformer<D: Disk> {
         }
     }
 
-    private mutating func reload(cuttingTo zxid: Zxid?) throws(StorageError) -> StorageReport {
+    private mutating func reload(truncatingTo zxid: Zxid?) throws(StorageError) -> StorageReport {
         if let zxid {
             guard try store.truncate(to: zxid) else { return .notCut }
         } else {
@@ -110,7 +110,7 @@ package struct StoragePerformer<D: Disk> {
         return .reloaded(loader.tree, recovered.warnings + loader.problems.map(\.description))
     }
 
-    private mutating func history(_ question: HistoryQuestion) throws(StorageError) -> [Proposal]? {
+    private mutating func history(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
         if question.isFirst {
             guard let sizes = try store.historySizes(behind: question.after),
                 ensemble.allowsHistorySync(

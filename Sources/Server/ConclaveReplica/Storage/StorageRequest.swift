@@ -17,8 +17,8 @@ package enum StorageRequest: Sendable {
     /// Record the committed zxid on disk. This request gets no report.
     case noteCommitted(Zxid)
     /// Truncate the history after the zxid, if one is given, and reload the tree from disk.
-    case reload(cuttingTo: Zxid?)
-    case readHistory(HistoryQuestion)
+    case reload(truncatingTo: Zxid?)
+    case readHistory(LogReadRequest)
     case snapshot(SnapshotStep, serial: Int)
     /// Perform a step of writing a leader's snapshot, which replaces the local history.
     case receivedSnapshot(SnapshotStep, serial: Int)
@@ -117,7 +117,7 @@ package enum SnapshotReport: Sendable {
 }
 
 /// A part of the logs that a learner lacks; see ``LeaderAction/needHistory(_:after:through:isFirst:)``.
-package struct HistoryQuestion: Sendable {
+package struct LogReadRequest: Sendable {
     package let link: LinkID
     package let after: Zxid
     package let through: Zxid

@@ -11,7 +11,7 @@ package enum StorageStep: Sendable {
     indirect case saveCurrentEpoch(Int64, nextHistory: HistoryRecord? = nil)
     indirect case saveHistory(HistoryRecord)
     /// Truncate the history after the zxid, if one is given, and reload the tree.
-    case reload(cuttingTo: Zxid?)
+    case reload(truncatingTo: Zxid?)
     /// Replace the history on disk with a snapshot of the tree in memory.
     case replaceHistory
     case beginHealing
@@ -63,7 +63,7 @@ struct StorageScheduler: Sendable {
     private var purge = (isDue: false, isRunning: false)
     /// The queued log reads for learners. They run one at a time, because any number of learners, even unlisted ones,
     /// could otherwise monopolise the disk.
-    private var historyQuestions: [HistoryQuestion] = []
+    private var logReads: [LogReadRequest] = []
     private var isReadingHistory = false
     /// Other servers' requests for log entries to repair with, at most one per server. Storage works on the first.
     private var searches: [(server: ServerID, zxids: [Zxid])] = []
@@ -130,7 +130,7 @@ struct StorageScheduler: Sendable {
         case .saveAcceptedEpoch(let epoch): request(.saveAcceptedEpoch(epoch))
         case .saveCurrentEpoch(let epoch, let next): request(.saveCurrentEpoch(epoch, nextHistory: next))
         case .saveHistory(let record): request(.saveHistory(record))
-        case .reload(let zxid): request(.reload(cuttingTo: zxid))
+        case .reload(let zxid): request(.reload(truncatingTo: zxid))
         case .beginHealing: request(.beginHealing)
         case .fillHoles(let holes, let entries): request(.fillHoles(holes, entries))
         case .replaceHistory: return .replacement
@@ -185,8 +185,8 @@ struct StorageScheduler: Sendable {
 
     mutating func snapshotJobDone() { backgroundJobs -= 1 }
 
-    mutating func readHistory(_ question: HistoryQuestion) {
-        historyQuestions.append(question)
+    mutating func readHistory(_ question: LogReadRequest) {
+        logReads.append(question)
         readNextHistory()
     }
 
@@ -196,14 +196,14 @@ struct StorageScheduler: Sendable {
     }
 
     /// Drops the queued log reads for one learner, or for all learners if `link` is `nil`.
-    mutating func forgetHistoryQuestions(of link: LinkID?) {
-        historyQuestions.removeAll { link == nil || $0.link == link }
+    mutating func cancelLogReads(of link: LinkID?) {
+        logReads.removeAll { link == nil || $0.link == link }
     }
 
     private mutating func readNextHistory() {
-        guard !isReadingHistory, !historyQuestions.isEmpty else { return }
+        guard !isReadingHistory, !logReads.isEmpty else { return }
         isReadingHistory = true
-        request(.readHistory(historyQuestions.removeFirst()))
+        request(.readHistory(logReads.removeFirst()))
     }
 
     mutating func search(_ zxids: [Zxid], for server: ServerID) {

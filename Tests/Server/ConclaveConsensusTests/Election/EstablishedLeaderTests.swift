@@ -16,7 +16,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         start(zxid: 7, epoch: 1)
         for server in [1, 2, 3] as [Int64] { hear(.looking, leader: server, zxid: 7, round: 1, epoch: 1, from: server) }
         hear(.looking, leader: 5, zxid: 9, round: 1, epoch: 1, from: 5)
-        #expect(machine.takeActions().contains(.heardEverybody))
+        #expect(machine.takeActions().contains(.heardAllVoters))
         for server in [1, 2, 3] as [Int64] {
             hear(server == 3 ? .leading : .following, leader: 3, zxid: leadersZxid, round: 9, epoch: 1, from: server)
         }
@@ -34,7 +34,7 @@ struct EstablishedLeaderTests: ElectionConversation {
     // MARK: A leader that needs this server
 
     @Test("A leader that lacks only this server gets it when nobody else was found for 200 ms")
-    mutating func leaderInNeed() {
+    mutating func leaderLackingQuorum() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
         hear(.following, leader: 5, zxid: 7, round: 5, epoch: 1, from: 1)

@@ -75,13 +75,13 @@ struct LearnerConversation {
     static func words(_ action: LearnerAction) -> [String] {
         switch action {
         case .askForPulse: ["ask for pulse"]
-        case .signOfLifeDue: ["sign of life"]
+        case .heartbeatDue: ["sign of life"]
         case .connect: ["connect"]
         case .send(let bytes): packets(bytes)
         case .saveAcceptedEpoch(let epoch): ["save accepted \(epoch)"]
         case .saveCurrentEpoch(let epoch): ["save current \(epoch)"]
         case .saveClaim(let claim): ["save \(claim)"]
-        case .keep(let parting): ["keep \(parting)"]
+        case .keep(let divergence): ["keep \(divergence)"]
         case .nameHistory: ["name the history"]
         case .otherHistory(let id): ["other history \(id)"]
         case .truncate(let zxid): ["truncate \(zxid)"]

@@ -104,7 +104,7 @@ struct ClientPartsTests {
         let write = ForwardedRequest(session: session, cxid: 1, operation: .setData, body: [])
         #expect(sessions.refusal(of: write, from: .learner(1), pipeline) == .sessionExpired)
         sessions.create(forwarded: creation, from: .learner(1), &connections, &pipeline)
-        for (place, isPing) in [(SessionPlace.learner(2), false), (.learner(1), true)] {
+        for (place, isPing) in [(SessionOwner.learner(2), false), (.learner(1), true)] {
             let lives = sessions.revalidate(
                 session, by: place, timeoutMilliseconds: 1, isPing: isPing, &connections, pipeline)
             #expect(lives == !isPing)

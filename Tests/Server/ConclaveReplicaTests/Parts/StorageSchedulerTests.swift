@@ -68,7 +68,7 @@ struct StorageSchedulerTests {
     mutating func exclusion() {
         for server: ServerID in [2, 2, 3] { storage.search([.zero], for: server) }
         storage.startBackgroundJobs(mayPurge: true)
-        storage.add(.reload(cuttingTo: .zero))
+        storage.add(.reload(truncatingTo: .zero))
         #expect(storage.requested() == ["findEntries"])
         #expect(storage.searched() == 2)
         storage.startBackgroundJobs(mayPurge: true)

@@ -96,7 +96,9 @@ extension ReplicaServer {
             if let peer = peers[id] { send(tampered(snapshot: bytes, for: id), id, peer, isSnapshot: true, &world) }
         case .close(let id, let reason):
             world.note("closes \(id): \(reason)")
-            if triesLimits, reason.hasPrefix(LinkEnd.badPacket("").description) { world.fail(Self.fits, reason) }
+            if triesLimits, reason.hasPrefix(LinkCloseReason.badPacket("").description) {
+                world.fail(Self.fits, reason)
+            }
             if let peer = peers[id] { tap(closed: peer, &world) }
             if let peer = peers.removeValue(forKey: id) { world.close(peer.link) }
         case .setReading(let id, let isReading): if let peer = peers[id] { world.setReading(isReading, on: peer.link) }

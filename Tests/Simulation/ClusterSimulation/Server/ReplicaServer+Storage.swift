@@ -57,7 +57,7 @@ extension ReplicaServer {
         switch (order, planted) {
         case (.saveAcceptedEpoch(let epoch), .forgetsAcceptedEpoch): return .acceptedEpochSaved(epoch)
         case (.saveCurrentEpoch(let epoch, _), .forgetsCurrentEpoch): return .currentEpochSaved(epoch)
-        case (.reload, .skipsTruncation): return try performer?.perform(.reload(cuttingTo: nil))
+        case (.reload, .skipsTruncation): return try performer?.perform(.reload(truncatingTo: nil))
         case (.receivedSnapshot(.install, let serial), .skipsInstallation):
             _ = try performer?.perform(.snapshot(.abandon, serial: serial))
             return .snapshot(.installed, serial: serial)
@@ -77,7 +77,7 @@ extension ReplicaServer {
     }
 
     /// The bug: the logs are sent although a snapshot stands for what they lack.
-    private mutating func gappy(_ question: HistoryQuestion) throws(StorageError) -> [Proposal]? {
+    private mutating func gappy(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
         if question.isFirst {
             guard let sizes = try performer?.store.historySizes(behind: question.after),
                 cluster.ensemble(id).allowsHistorySync(logBytes: sizes.logBytes, snapshotBytes: sizes.snapshotBytes)

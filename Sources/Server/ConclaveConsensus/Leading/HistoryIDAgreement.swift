@@ -11,7 +11,7 @@ import ConclaveWire
 ///
 /// This is Paxos with epochs as ballot numbers. The log alone could not carry an id through the epochs of leaders that
 /// do not support ids.
-package struct HistoryNaming: Sendable {
+package struct HistoryIDAgreement: Sendable {
     package var claim: HistoryClaim
     /// The id to propose if no voter reports one.
     package var spare: HistoryID

@@ -3,7 +3,7 @@ import ConclaveWire
 
 /// What a server that cannot trust its own data has learned from votes about its peers' histories. It is reset when the
 /// server begins to serve.
-struct Hearsay: Sendable {
+struct PeerHistories: Sendable {
     /// The vote that this server's own files justify.
     var ownVote = Vote.none
     /// Whether a peer has reported that a single voter acknowledged the whole history.
@@ -14,8 +14,8 @@ struct Hearsay: Sendable {
     var isStrict = false
     /// Whether empty candidates are rejected, even if no peer has reported data.
     var needsHistory = false
-    var hasToldOfWaiting = false
-    var hasToldOfOtherList = false
+    var hasLoggedWait = false
+    var hasLoggedListMismatch = false
     private var notLeading: [ServerID] = []
     /// The voters that have reported their last epoch and zxid.
     private var shown: [ServerID] = []

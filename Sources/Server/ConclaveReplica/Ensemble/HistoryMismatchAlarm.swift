@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 
 /// Schedules the warnings and errors about servers that have a different history id (cluster id).
-struct RivalAlarm: Sendable {
+struct HistoryMismatchAlarm: Sendable {
     /// A server with another history.
     struct Rival: Sendable, CustomStringConvertible {
         let server: ServerID
@@ -16,17 +16,17 @@ struct RivalAlarm: Sendable {
     /// A voter with a different history id that has been heard since this server last served.
     private(set) var rival: Rival?
     /// When this server, if it still has no leader, next logs an error for the operator.
-    private(set) var nextCall = Instant.distantFuture
+    private(set) var nextAlert = Instant.distantFuture
     private var nextWarning = Instant.start
 
     /// The delay before the first error. Servers that start together find their leader within this time.
-    private static let firstCallMilliseconds: Int64 = 5_000
+    private static let firstAlertMilliseconds: Int64 = 5_000
 
-    /// - Parameter isInTheWay: whether the other server is a voter and this server has no leader.
+    /// - Parameter blocksElection: whether the other server is a voter and this server has no leader.
     /// - Returns: whether a warning is due.
-    mutating func met(_ other: Rival, isInTheWay: Bool, now: Instant) -> Bool {
-        if isInTheWay {
-            if rival == nil { nextCall = now.advanced(byMilliseconds: Self.firstCallMilliseconds) }
+    mutating func met(_ other: Rival, blocksElection: Bool, now: Instant) -> Bool {
+        if blocksElection {
+            if rival == nil { nextAlert = now.advanced(byMilliseconds: Self.firstAlertMilliseconds) }
             rival = other
         }
         guard now >= nextWarning else { return false }
@@ -34,10 +34,10 @@ struct RivalAlarm: Sendable {
         return true
     }
 
-    mutating func callAtOnce(about other: Rival?) { (rival, nextCall) = (other, .start) }
+    mutating func alertNow(about other: Rival?) { (rival, nextAlert) = (other, .start) }
 
-    mutating func called(now: Instant) { nextCall = now.advanced(byMilliseconds: Healing.alertGapMilliseconds) }
+    mutating func called(now: Instant) { nextAlert = now.advanced(byMilliseconds: Healing.alertGapMilliseconds) }
 
     /// Cancels the alert, because this server now serves with a quorum.
-    mutating func clear() { (rival, nextCall) = (nil, .distantFuture) }
+    mutating func clear() { (rival, nextAlert) = (nil, .distantFuture) }
 }

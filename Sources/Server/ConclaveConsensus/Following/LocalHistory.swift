@@ -3,14 +3,14 @@ import ConclaveWire
 
 /// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
 /// synchronises.
-package enum Parting: Equatable, Sendable {
+package enum Divergence: Equatable, Sendable {
     /// The transactions after this zxid, which are not known to be committed. Any failed leader can leave such a tail.
     case tail(behind: Zxid)
     /// All of the learner's files. The text is for the log, and completes a sentence that begins with "this server".
     case everything(String)
 
     /// Returns a value that preserves everything that either value preserves.
-    package func merged(with other: Parting?) -> Parting {
+    package func merged(with other: Divergence?) -> Divergence {
         switch (self, other) {
         case (.tail(let one), .tail(let another)?): .tail(behind: min(one, another))
         case (_, .everything(let reason)?): .everything(reason)
@@ -20,7 +20,7 @@ package enum Parting: Equatable, Sendable {
 }
 
 /// The facts, besides its last zxid, by which a learner detects that its history has diverged from the leader's.
-package struct OwnHistory: Sendable {
+package struct LocalHistory: Sendable {
     package var claim: HistoryClaim
     package var trail: EpochTrail
     /// Everything up to here was committed.
@@ -30,17 +30,17 @@ package struct OwnHistory: Sendable {
     /// The digest of the tree; `nil` if digests are disabled.
     package var digest: Int64?
     /// Whether a digest mismatch has shown that the tree is corrupt.
-    package var isWrong: Bool
+    package var isTreeCorrupt: Bool
 
     package init(
-        _ claim: HistoryClaim, trail: EpochTrail, committed: Zxid, wasAlone: Bool, digest: Int64?, isWrong: Bool
+        _ claim: HistoryClaim, trail: EpochTrail, committed: Zxid, wasAlone: Bool, digest: Int64?, isTreeCorrupt: Bool
     ) {
         self.claim = claim
         self.trail = trail
         self.committed = committed
         self.wasAlone = wasAlone
         self.digest = digest
-        self.isWrong = isWrong
+        self.isTreeCorrupt = isTreeCorrupt
     }
 
     /// Whether a standalone server of a release without history ids wrote this history, and the leader's history
@@ -52,9 +52,9 @@ package struct OwnHistory: Sendable {
 
     /// Returns the part of the local history, which ends at `last`, that the leader's DIFF, TRUNC or SNAP would
     /// discard; `nil` if nothing is lost.
-    func parting(at opening: QuorumPacket, _ offer: HistoryOffer?, in epoch: Int64, last: Zxid) -> Parting? {
+    func divergence(at opening: QuorumPacket, _ offer: HistoryOffer?, in epoch: Int64, last: Zxid) -> Divergence? {
         guard last > .zero else { return nil }
-        if isWrong { return .everything("has a digest mismatch in its tree") }
+        if isTreeCorrupt { return .everything("has a digest mismatch in its tree") }
         let end = trail.lastTransaction(through: last)
         let proof = offer.flatMap { $0.shared ?? end >= end ? $0.digest : nil }
         if let digest, let proof, digest != proof {

@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// A learner's failure detector. It counts the leader's missed heartbeats, and schedules the learner's own heartbeats.
-struct LeaderWatch: Sendable {
+struct LeaderFailureDetector: Sendable {
     /// The time between two heartbeats of the leader; 0 if it promises none.
     var beatMilliseconds: Int64 = 0
     /// Whether the leader answers pulses on the election port, so that it can be monitored while the quorum port is
@@ -26,7 +26,7 @@ struct LeaderWatch: Sendable {
 
     /// When the learner must send a heartbeat although no PING has arrived. The PING may be queued behind a long
     /// packet, or reading may be paused.
-    var nextSignOfLife: Instant {
+    var nextOwnHeartbeat: Instant {
         beatMilliseconds > 0 ? answeredAt.advanced(byMilliseconds: 2 * beatMilliseconds) : .distantFuture
     }
 

@@ -25,13 +25,13 @@ extension ElectionMachine {
 
     /// The longest resend interval of a server that has lost data. It must poll, because it is not notified when the
     /// others elect a leader.
-    static let forgetfulResendMilliseconds: Int64 = 500
+    static let recoveryResendMilliseconds: Int64 = 500
 
     package var hasForgotten: Bool { memory != .whole && memory != .empty && memory != .new }
 
     /// Returns the vote that this server may cast for itself. After data loss the vote has zxid -1, which all servers
     /// ignore, including Apache's.
-    func credited(_ own: Vote) -> Vote {
+    func permittedVote(_ own: Vote) -> Vote {
         guard hasForgotten else { return own }
         return Vote(
             leader: options.myID, zxid: QuorumPacket.noZxid, peerEpoch: memory == .lost(hadHistory: false) ? 0 : 1)
@@ -42,27 +42,27 @@ extension ElectionMachine {
         var greeting = greetings.own
         greeting?.lastWrite = greetings.lastWrite
         // Pass on that a single voter wrote the history, because this server may relay the vote for that voter.
-        if hearsay.hadOneVoter { greeting?.hadOneVoter = true }
-        if memory == .borrowed || memory == .whole { greeting?.end = hearsay.ownVote.end }
+        if peerHistories.hadOneVoter { greeting?.hadOneVoter = true }
+        if memory == .borrowed || memory == .whole { greeting?.end = peerHistories.ownVote.end }
         return greeting
     }
 
     /// Learns from a voter's message whether the ensemble has data. This matters only while this server's data are not
     /// known to be intact.
-    mutating func weigh(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
+    mutating func learnAboutHistory(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
         guard memory != .whole, isVoter(server) else { return }
-        if notification.state != .leading { hearsay.noteNotLeading(server) }
+        if notification.state != .leading { peerHistories.noteNotLeading(server) }
         guard case .looking(let looking) = phase else { return }
         if case .lost = memory { return }
-        hearsay.noteEnd(in: notification, from: server)
+        peerHistories.noteEnd(in: notification, from: server)
         considerVoting(now: now)
         guard memory != .borrowed, memory != .whole else { return }
-        hearsay.noteHistory(in: notification)
-        if notification.greeting?.hadOneVoter == true { return hearsay.hadOneVoter = true }
+        peerHistories.noteHistory(in: notification)
+        if notification.greeting?.hadOneVoter == true { return peerHistories.hadOneVoter = true }
         // A vote without a candidate also proves that there are data, because only a server that has served sends one.
         let hasHistory = notification.peerEpoch > 0 || notification.leader == Vote.none.leader
         guard memory == .empty, hasHistory, !hasWitness else { return }
-        (memory, hearsay.hadOneVoter) = (.lost(hadHistory: false), false)
+        (memory, peerHistories.hadOneVoter) = (.lost(hadHistory: false), false)
         actions.append(.foundHistory)
         begin(looking.own, now: now)
     }
@@ -77,7 +77,7 @@ extension ElectionMachine {
             let list = try? EnsembleConfiguration(text: String(decoding: notification.configuration, as: UTF8.self)),
             list.voters == [server]
         else { return false }
-        if !exchange(&hearsay.hasToldOfOtherList, with: true) {
+        if !exchange(&peerHistories.hasLoggedListMismatch, with: true) {
             let text =
                 "does not follow server \(server), which lists itself as the only voter, because the other voters in this "
                 + "server's list could form a second ensemble. Give all servers the same list, and restart server \(server)"
@@ -97,20 +97,20 @@ extension ElectionMachine {
     /// history than the newest reported one can then exist.
     mutating func considerVoting(now: Instant) {
         guard memory == .borrowed, configuration.isVoter(options.myID),
-            peers.allSatisfy({ hearsay.hasShownEnd($0.id) })
+            peers.allSatisfy({ peerHistories.hasShownEnd($0.id) })
         else { return }
-        (memory, hearsay.isStrict) = (.whole, true)
-        actions.append(.heardEverybody)
-        begin(hearsay.ownVote, now: now)
+        (memory, peerHistories.isStrict) = (.whole, true)
+        actions.append(.heardAllVoters)
+        begin(peerHistories.ownVote, now: now)
     }
 
     /// Whether the proposed candidate has the history that this server has heard of. If not, a warning may be logged
     /// once.
     mutating func mayElect(_ proposal: Vote) -> Bool {
-        if hearsay.allows(proposal) { return true }
+        if peerHistories.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
-        if !isComing, hearsay.furthest != .empty, !exchange(&hearsay.hasToldOfWaiting, with: true) {
-            let text = "waits for the server that has a history up to \(hearsay.furthest.zxid)"
+        if !isComing, peerHistories.furthest != .empty, !exchange(&peerHistories.hasLoggedWait, with: true) {
+            let text = "waits for the server that has a history up to \(peerHistories.furthest.zxid)"
             actions.append(.log(ServerEvent(.warning, text)))
         }
         return false
@@ -118,7 +118,7 @@ extension ElectionMachine {
 
     /// Returns until when to delay electing an empty candidate, because a voter that has not been heard yet may have
     /// data; `nil` for no delay. A voter that stays silent for the connect timeout counts as absent.
-    func patience(before proposal: Vote, now: Instant) -> Instant? {
+    func bootstrapDeadline(before proposal: Vote, now: Instant) -> Instant? {
         guard memory != .whole, proposal.end <= .empty else { return nil }
         if beginsWithAllVoters, memory != .new, peers.contains(where: { !$0.hasSpoken }) { return .distantFuture }
         guard peers.contains(where: { !$0.hasSpoken && !$0.isAbsent }) else { return nil }
@@ -136,10 +136,10 @@ extension ElectionMachine {
         let end = (firstStart ?? now).advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.initMilliseconds / 10)
         let unheard = peers.map(\.id).first { server in
-            server != leader && !hearsay.wasNotLeading(server) && isQuorum { !greetings.hasNeverMet($0, server) }
+            server != leader && !peerHistories.wasNotLeading(server) && isQuorum { !greetings.hasNeverMet($0, server) }
         }
         guard isVoter(options.myID), now < end, let unheard else { return true }
-        if isKnownUnreachable(unheard), !exchange(&hearsay.hasToldOfWaiting, with: true) {
+        if isKnownUnreachable(unheard), !exchange(&peerHistories.hasLoggedWait, with: true) {
             let text =
                 "follows server \(leader) when server \(unheard) is back, or in \(end.milliseconds(since: now)) ms"
             actions.append(.log(ServerEvent(.info, text)))

@@ -11,7 +11,7 @@ import Testing
         var rules = StorageRules()
         (rules.purgesAfterSnapshots, rules.snapshotsInProportion) = (purges, true)
         rules.shortLogBytes = shortLogBytes ?? rules.shortLogBytes
-        var ring = try ReplicaRing(1, apart: false, rules: rules)
+        var ring = try ReplicaRing(1, apart: false, rules: rules, configure: { $0 = $0.withoutTurnBudget })
         try ring.crash(1) { $0.capacity = capacity }
         ring.advance(milliseconds: 1_000)
         return ring

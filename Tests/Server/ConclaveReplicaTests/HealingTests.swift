@@ -123,7 +123,8 @@ struct HealingTests {
         ring.advance(milliseconds: 1_000)
         try #require(ring.leader == 3)
         ring.cut(3)
-        ring.advance(milliseconds: 1_000)
+        // Server 3 notices that it is alone one tick after it began to lead, which the lease has delayed slightly.
+        ring.advance(milliseconds: 1_100)
         #expect(ring.serving == [1, 2] && ring.shows(4, at: 1))
     }
 

@@ -7,7 +7,7 @@ import Testing
 struct ListingTests {
     @Test("Lists that are kept are never out of date", arguments: [0, 600, 8 << 20])
     func kept(limit: Int) throws {
-        var options = ServerOptions()
+        var options = ServerOptions().withoutTurnBudget
         options.childListCacheBytes = limit
         var server = MachineHarness(options)
         let client = try server.connect().id

@@ -210,3 +210,12 @@ extension ClientRequest {
                 timeToLiveMilliseconds: timeToLive ?? 0))
     }
 }
+
+extension ServerOptions {
+    /// These options for a test that sends more than one turn's work and never ticks, which would begin the next turn.
+    var withoutTurnBudget: ServerOptions {
+        var options = self
+        options.turnNanoseconds = nil
+        return options
+    }
+}

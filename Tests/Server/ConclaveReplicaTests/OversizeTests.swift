@@ -141,7 +141,7 @@ struct OversizeTests {
     @Test("Whatever is proposed fits, at random sizes around the limits", arguments: 0..<8 as Range<UInt64>)
     func proposed(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
-        var server = MachineHarness(options(3_000, extraBytes: seed.isMultiple(of: 2) ? nil : 0))
+        var server = MachineHarness(options(3_000, extraBytes: seed.isMultiple(of: 2) ? nil : 0).withoutTurnBudget)
         let client = try server.connect().id
         try identities(Int.random(in: 0..<20, using: &random), in: &server, client)
         let acls: [[ACL]] = [.open, ofEveryone, [ACL(.read, for: .anyone)] + ofEveryone]

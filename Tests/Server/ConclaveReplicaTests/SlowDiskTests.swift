@@ -154,7 +154,7 @@ struct SlowDiskTests {
         ring.create(1...3, on: client, at: 1)
         // At this moment nobody can know that the disk will go on standing still: 4 has the highest number left.
         ring.cut(5)
-        ring.advance(milliseconds: 800)
+        ring.advance(milliseconds: 700)
         #expect(ring.nodes.allSatisfy { $0.servingRole != .leader || $0.options.myID == 5 })
         ring.advance(milliseconds: 4_000)
         #expect(ring.role(3) == .leader && ring.role(1) == .follower && ring.role(4) == .none)

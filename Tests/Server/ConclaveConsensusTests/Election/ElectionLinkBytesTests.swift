@@ -87,7 +87,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         receive([0xFF, 0xFF], on: link(2))
         #expect(links.nextDeadline == now)
         dialAll()
-        #expect(links.nextDeadline == now.advanced(byMilliseconds: 10_000))
+        #expect(links.nextDeadline == now.advanced(byMilliseconds: 15_000))
         now = links.nextDeadline
         links.tick(now: now)
         #expect(links.takeActions() == [.close(link(2))])

@@ -18,7 +18,9 @@ struct LearnerDiscoveryTests {
         let packet = try #require(try decoder.next())
         #expect(packet.kind == .followerInfo)
         #expect(packet.zxid == Zxid(rawValue: 0x4_0000_0000))
-        #expect(LearnerInfo(packet.data) == LearnerInfo(serverID: ServerID(rawValue: 1), configurationVersion: 9))
+        var expected = LearnerInfo(serverID: ServerID(rawValue: 1), configurationVersion: 9)
+        expected.leaseMilliseconds = 20
+        #expect(LearnerInfo(packet.data) == expected)
     }
 
     @Test("An observer says that it is one")

@@ -31,7 +31,8 @@ struct LearnerVectorTests {
 
     @Test("A follower of a new ensemble says byte for byte what the reference's says")
     func follower() throws {
-        var talk = LearnerConversation(accepted: 0, current: 0, last: 0)
+        // Apache's followers announce no lease.
+        var talk = LearnerConversation(accepted: 0, current: 0, last: 0) { $0.disableHeartbeatsAndLeases() }
         func hear(_ type: String, _ zxid: String) throws { talk.receive(try bytes(type, zxid, fromLeader: true)) }
         func said() -> [UInt8] {
             talk.actions().reduce(into: []) { if case .send(let bytes) = $1 { $0 += bytes } }

@@ -31,7 +31,8 @@ struct LeaderLivenessTests {
 
     @Test("A leader is known to have led when it sent the pings that a quorum has answered")
     func followed() throws {
-        var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
+        // Heartbeats would hide the timing of the other pings.
+        var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5]) { $0.disableHeartbeatsAndLeases() }
         let links = leader.lead(with: [2, 3, 4])
         #expect(leader.machine.followedAt == nil)
         leader.perform { $0.confirm(now: $1) }
@@ -194,7 +195,8 @@ struct LeaderLivenessTests {
 
     @Test("Every half tick a ping with the newest proposal goes to all that are streaming")
     func pings() throws {
-        var leader = try LeaderHarness(observers: [4])
+        // Heartbeats would hide the timing of the other pings.
+        var leader = try LeaderHarness(observers: [4]) { $0.disableHeartbeatsAndLeases() }
         let links = leader.lead(with: [2])
         leader.propose()
         _ = leader.packets(links[0])

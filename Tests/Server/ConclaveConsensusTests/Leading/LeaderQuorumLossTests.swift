@@ -97,7 +97,8 @@ struct LeaderQuorumLossTests {
 
     @Test("A long pause of the whole server costs one pass, not many")
     func pause() throws {
-        var leader = try LeaderHarness()
+        // Heartbeats would hide the timing of the other pings.
+        var leader = try LeaderHarness() { $0.disableHeartbeatsAndLeases() }
         let links = leader.lead(with: [2])
         leader.now = leader.now.advanced(byMilliseconds: 9500)
         leader.deliver(QuorumPacket(.ping, zxid: .zero), on: links[0])

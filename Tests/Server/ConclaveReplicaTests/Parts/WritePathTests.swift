@@ -29,7 +29,8 @@ struct WritePathTests {
         "Replies and log are the same however many writes are in flight, and a replay gives the same tree",
         arguments: 1...4 as ClosedRange<UInt64>)
     func pipelining(seed: UInt64) throws {
-        var (random, awaited, pipelined) = (SeededRandom(seed: seed), MachineHarness(), MachineHarness())
+        let options = ServerOptions().withoutTurnBudget
+        var (random, awaited, pipelined) = (SeededRandom(seed: seed), MachineHarness(options), MachineHarness(options))
         let (one, other) = (try awaited.connect().id, try pipelined.connect().id)
         for request in (0..<300).map({ _ in write(&random) }) + [.closeSession] {
             awaited.send(request, on: one)

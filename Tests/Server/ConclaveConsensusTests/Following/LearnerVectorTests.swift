@@ -25,7 +25,7 @@ struct LearnerVectorTests {
         let direction = fromLeader ? "leader->learner" : "learner->leader"
         let found = packets.filter { $0.type == type && $0.direction == direction && $0.zxid == zxid }
         try #require(found.count > index, "\(type) \(zxid)")
-        let digits = Array(found[index].hex.utf8).map { UInt8($0 > 0x40 ? ($0 & 0x0F) + 9 : $0 & 0x0F) }
+        let digits = found[index].hex.compactMap(\.hexDigitValue).map { UInt8($0) }
         return stride(from: 0, to: digits.count - 1, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     }
 

@@ -85,9 +85,9 @@ struct LeaderHistoryTests {
         let two = leader.join(2, current: 2, last: zxid(2, 0))
         let proposals = [proposal(1, 8), proposal(2, 1), proposal(3, 1), proposal(3, 2)]
         leader.perform { $0.historyRead(two, proposals: proposals, now: $1) }
-        #expect(
-            leader.sent(two).dropFirst()
-                == [.diff(3, 4)] + Sent.committed(2, 1...1) + Sent.committed(3, 1...4) + [.newLeader(4)])
+        let history = Sent.committed(2, 1...1) + Sent.committed(3, 1...4)
+        let expected: [Sent] = [.diff(3, 4)] + history + [.newLeader(4)]
+        #expect(Array(leader.sent(two).dropFirst()) == expected)
     }
 
     @Test("Memory that begins with an epoch goes on where the logs end")
@@ -97,9 +97,9 @@ struct LeaderHistoryTests {
         let two = leader.join(2, current: 2, last: zxid(2, 1))
         leader.perform { $0.historyRead(two, proposals: (1...3).map { proposal(2, $0) }, now: $1) }
         leader.perform { $0.historyRead(two, proposals: [proposal(2, 3)], now: $1) }
-        #expect(
-            leader.sent(two).dropFirst()
-                == [.diff(3, 2)] + Sent.committed(2, 2...3) + Sent.committed(3, 1...2) + [.newLeader(4)])
+        let history = Sent.committed(2, 2...3) + Sent.committed(3, 1...2)
+        let expected: [Sent] = [.diff(3, 2)] + history + [.newLeader(4)]
+        #expect(Array(leader.sent(two).dropFirst()) == expected)
     }
 
     @Test(

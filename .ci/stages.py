@@ -12,10 +12,10 @@ from stage_runner.stage import Stage
 ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
-TYPED_PYTHON = (".ci/{api,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
+TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
                 "Benchmarks/{dead-holder,recipe_tools,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alerts,authority,console_*,cron*,earlier,elections,"
-               "fencing,identities,kube_*,metric_*,ports,recipe_*,referee*,rolling,rotation,secure_ensemble,"
+               "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")
 SHELL = ".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run"
 
@@ -54,10 +54,11 @@ def nested_package_tests(path: str) -> str:
 
 
 STAGES = [
-    Stage("scripts", "quick", "the linters of Python, shell and the console, and the tests of this runner", [
+    Stage("scripts", "quick", "the linters of Python, shell, the workflow and the console, and the tests of this runner", [
         f".ci/linter ruff check --no-cache {TYPED_PYTHON} {TEST_PYTHON}",
         f".ci/linter mypy --strict --cache-dir .build/mypy --scripts-are-modules {TYPED_PYTHON}",
         f".ci/linter shellcheck {SHELL}",
+        ".ci/linter actionlint .github/workflows/*.yml",
         "cd Sources/Server/CConclaveConsole/Page; ../../../../.ci/linter biome lint --error-on-warnings",
         "python3 -B .ci/test_stage_runner.py",
     ]),
@@ -124,7 +125,14 @@ STAGES = [
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
          "swift test --package-path Tests/Compatibility/Scopes --scratch-path .build/scopes --sanitize=thread"),
     ], limit_minutes=15),
-    Stage("platforms", "deep", "type-checks for macOS, musl and arm64, and a build as a dependency", [".ci/platforms"]),
+    Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [".ci/platforms"]),
+    Stage("oldest-swift", "deep", "the build, all Swift tests and the first program with Swift 6.2", [
+        ".ci/debian-swift x86-64",
+    ], limit_minutes=45),
+    Stage("arm64", "deep", "the demo, five modules' tests and a mixed ensemble on an emulated arm64 processor", [
+        ".ci/debian-swift arm64",
+        f"{INTEROP} Tests/Interop/run arm64",
+    ], needs=["release"], limit_minutes=90),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
         "Benchmarks/stability phases -n 2 -j 4",
         "Benchmarks/stability links -s 60",

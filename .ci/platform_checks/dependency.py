@@ -27,11 +27,11 @@ func length(of bytes: [UInt8]) -> Int {
 
 
 def check_first_program(root: Path, sdk: SDK, package: manifest.Package) -> list[str]:
-    """Type-checks the README's first program without package access, for the macOS that the README's manifest declares."""
+    """Type-checks the README's first program without package access, for the macOS that USER declares."""
     readme = (root / "README.md").read_text(encoding="utf-8")
-    version = re.findall(r"\.macOS\(\.v(\d+)\)", readme)[0]
+    version = re.findall(r"\.macOS\(\.v(\d+)\)", USER)[0]
     if package.macos_version != f"{version}.0":
-        return [f"dependency: the README declares macOS {version}, but the package needs {package.macos_version}"]
+        return [f"dependency: a user declares macOS {version}, but the package needs {package.macos_version}"]
     program = re.findall(r"(?s)```swift\n(.*?)```", readme)[0]
 
     def complaint(code: str) -> str:

@@ -1,4 +1,4 @@
-"""Checks what pages repeat from elsewhere: messages of the program, and measured figures."""
+"""Checks what pages repeat from elsewhere: messages of the program, names from the code, and measured figures."""
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -6,17 +6,30 @@ from pathlib import Path
 from . import markdown
 
 FIGURE = re.compile(r"(?<![\d,.])\d[\d,.]*\s(?:/s|ms|µs)")
+# A capitalised word with a lower-case letter in it, such as `Gate` or `SequentialIDs`, but not `SIGTERM`.
+TYPE_NAME = re.compile(r"\b[A-Z][A-Z0-9]*[a-z][A-Za-z0-9]*\b")
+# Code that starts with a type, such as `Gate` or `Gate.open()`, unlike a path, a setting or a message.
+TYPE_REFERENCE = re.compile(rf"`\[?{TYPE_NAME.pattern}[`.(<?\]]")
+CODE_FILES = (
+    "Package.swift", "Sources/**/*.swift", "Recipes/**/*.swift", "Sources/Deployment/**/*.y*ml",
+    "Tests/Compatibility/Integrations/Sources/**/*.swift",
+)
+# Names that the manual mentions and that only other projects define.
+FOREIGN_NAMES = {
+    "ActiveStandbyElector", "DistributedAtomicInteger", "DistributedDelayQueue", "DistributedPriorityQueue",
+    "LeaderLatch", "Lock", "ReadLock", "SnapshotFormatter", "TxnLogToolkit", "WatchManagerOptimized", "WriteLock",
+}
 
 
 def rows(page: Path, heading: str) -> Iterator[tuple[int, list[str]]]:
     """The rows of the tables whose first heading is `heading`, with their line numbers."""
-    is_inside = False
+    first_heading = None
     for number, line in enumerate(markdown.prose(page), 1):
         if not line.startswith("|"):
-            is_inside = False
-        elif not is_inside:
-            is_inside = markdown.cells(line)[0] == heading
-        elif not markdown.is_rule(line):
+            first_heading = None
+        elif first_heading is None:
+            first_heading = markdown.cells(line)[0]
+        elif first_heading == heading and not markdown.is_rule(line):
             yield number, markdown.cells(line)
 
 
@@ -34,6 +47,28 @@ def check_messages(root: Path) -> list[str]:
                 parts = [part.strip() for part in message.split("…")]
                 if not any(all(part in source for part in parts) for source in sources):
                     complaints.append(f"{page.relative_to(root)}:{number}: no source file says: {message}")
+    return complaints
+
+
+def check_names(root: Path) -> list[str]:
+    """Each type in backticks occurs in the code outside `//` comments, names a test file, or is a foreign name."""
+    known = FOREIGN_NAMES | {file.stem for file in root.glob("Tests/*/*Tests/**/*.swift")}
+    for pattern in CODE_FILES:
+        for file in root.glob(pattern):
+            known.update(TYPE_NAME.findall(re.sub(r"//.*", "", file.read_text(encoding="utf-8"))))
+    complaints = []
+    for page in [root / "README.md", *markdown.files(root / "docs")]:
+        declared_in_examples = re.findall(r"^(?:struct|actor) (\w+)", page.read_text(encoding="utf-8"), re.MULTILINE)
+        # In the table of other libraries' names, only the last column is Conclave's.
+        own_cells = {number: row[-1] for number, row in rows(page, "Curator")}
+        complaints += [
+            f"{page.relative_to(root)}:{number}: neither the code nor FOREIGN_NAMES has the name {name}"
+            for number, line in enumerate(markdown.prose(page), 1)
+            for span in markdown.CODE.finditer(own_cells.get(number, line))
+            if TYPE_REFERENCE.match(span[0])
+            for name in TYPE_NAME.findall(span[0])
+            if name not in known and name not in declared_in_examples
+        ]
     return complaints
 
 

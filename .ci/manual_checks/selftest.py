@@ -14,8 +14,11 @@ SOUND = {
                  "| Message | Do |\n|---|---|\n| `disk … is full` | x |\n",
     "docs/B.md": "# B\n\nsplit brain, split brain\n",
     "docs/C.md": "# C\n\nsplit brain, split brain\n",
+    "docs/D.md": "# D\n\n`MultiLock.acquire()`, `Gate`, `LeaderLatch`, `SIGTERM`, `Some/Path`\n\n"
+                 "| Curator | Conclave |\n|---|---|\n| `TheirGate` | `Gate` |\n",
     "docs/Performance.md": "# Performance\n\n13.4\u00a0ms\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
+    "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
 }
 
 
@@ -41,6 +44,9 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (search, "README.md", "# Top", "# Split brain", "finds it after"),
     (quotations.check_messages, "Sources/A.swift", "is full", "has no room", "no source file says"),
     (quotations.check_messages, "Sources/A.swift", "log(", "// log(", "no source file says"),
+    (quotations.check_names, "docs/D.md", "MultiLock", "MultiLoc", "the name MultiLoc"),
+    (quotations.check_names, "docs/D.md", "| `Gate`", "| `Gait`", "the name Gait"),
+    (quotations.check_names, "Recipes/B.swift", "struct Gate {}", "", "the name Gate"),
     (quotations.check_figures, "docs/Performance.md", "13.4", "113.4", "does not have 13.4 ms"),
     (quotations.check_figures, "README.md", "Measured", "Guessed", "no table"),
 ]

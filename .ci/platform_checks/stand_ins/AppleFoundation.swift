@@ -1,8 +1,6 @@
 // The parts of Apple's Foundation that only the tests and benchmarks use. Only the types count: nothing here is run.
 // Where Apple's declaration differs from the one on Linux, in `Sendable` or `noasync` for example, follow Apple's.
 
-// swift-format-ignore-file: AlwaysUseLowerCamelCase
-
 @_exported import Darwin
 @_exported import Dispatch
 

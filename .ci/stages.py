@@ -37,6 +37,7 @@ SWEEPS = {
     "--recipes subtreeMirror --profile faults": 20,
     "--services": 125,
     "--refusals --profile faults": 50,
+    "--plain-locks --recipes lock,readWrite,election,semaphore": 50,
 }
 #: Each sweep's seeds are divided into this many parts. The gate runs the first part, and `deep` runs the others.
 SWEEP_PARTS = 5

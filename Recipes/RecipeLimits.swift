@@ -127,7 +127,7 @@ package enum RecipeLimits {
     package static let publications = Limit(
         "times that a publisher is overtaken", 1_000, .times,
         beyond: "The call throws BadVersion.",
-        reason: "Each time somebody else has published.")
+        reason: "Each retry means that another client has published.")
 
     package static let backup = Limit(
         "backup file of a value", 1_073_741_824, .bytes,

@@ -182,7 +182,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
             }
         }
         guard let end else { return try await role.serve(nodes, sessions, closing: OneShot()) }
-        try await Duty.closing(at: end) { try await role.serve(nodes, sessions, closing: $0) }
+        try await Standby.closing(at: end) { try await role.serve(nodes, sessions, closing: $0) }
     }
 
     /// Takes part in every change proposed to this name, with an empty identity and no time limit for steps.
@@ -202,7 +202,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
         _ body: @escaping @Sendable (Ballot, Attempt) async throws(ZooKeeperError) -> R
     ) async throws -> R {
         try nodes.check(id, "the id of a change")
-        return try await Attempt.run(sessions, at: nodes.change(id), by: deadline, afterLoss: .beginsAnew) {
+        return try await Attempt.run(sessions, at: nodes.change(id), by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
             try await attempt.repeating { () throws(ZooKeeperError) in
                 try await attempt.client.sync(nodes.path)

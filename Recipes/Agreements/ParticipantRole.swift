@@ -28,7 +28,7 @@ struct ParticipantRole: Sendable {
     func serve(_ nodes: AgreementNodes, _ sessions: any SessionSource, closing: OneShot<Void>) async throws {
         try nodes.check(name, "the name of a participant")
         let rivals = Contenders(sessions, at: nodes.lock(name), identity: identity, acl: nodes.acl)
-        try await Duty.serve(among: rivals, as: AgreementNodes.recipe, until: closing) { hold in
+        try await Standby.serve(among: rivals, as: AgreementNodes.recipe, until: closing) { hold in
             try await follow(nodes, hold, closing)
         }
     }
@@ -46,7 +46,7 @@ struct ParticipantRole: Sendable {
                     let (found, watch) = try await readInbox(nodes, hold, without: begun)
                     (waiting, isStale, isFresh) = (found, false, true)
                     group.addTask {
-                        _ = try await Duty.unless(closing) { try await watch.fired() }
+                        _ = try await Standby.unless(closing) { try await watch.fired() }
                         return .inboxChanged
                     }
                 }

@@ -40,7 +40,7 @@ struct Proposing: Sendable {
         // its original timeout.
         let storedEnd = OneShot<Instant>()
         let result = await Scope.run {
-            try await Attempt.run(sessions, at: path, acl: nodes.acl, afterLoss: .beginsAnew) {
+            try await Attempt.run(sessions, at: path, acl: nodes.acl, afterLoss: .restarts) {
                 attempt throws(ZooKeeperError) in
                 let timeout = try await attempt.repeating { () throws(ZooKeeperError) in try await publish(attempt, end)
                 }

@@ -61,7 +61,7 @@ public struct CountDownLatch: Sendable {
 
     /// Returns how many count-downs are still needed. Costs one request.
     public func remaining() async throws(ZooKeeperError) -> Int {
-        try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
+        try await Attempt.run(sessions, at: path, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             while true {
                 do throws(ZooKeeperError) {
                     return try await remainingCount(of: try await attempt.client.data(at: path), attempt.client)
@@ -88,7 +88,7 @@ public struct CountDownLatch: Sendable {
     ) async throws(ZooKeeperError) -> Int {
         // Retrying on a new session is safe, because the child's name is fixed for this call and so counts only once.
         try await Attempt.run(
-            sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew
+            sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts
         ) { attempt throws(ZooKeeperError) in
             var (uncounted, isMade) = (node, false)
             while true {

@@ -85,7 +85,7 @@ public struct DoubleBarrier: Sendable {
     public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrierMember {
         let nodes = DoubleBarrierNodes(path: path, member: AttemptID(drawnBy: sessions).text)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew) {
+        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
             // Wait for this client's earlier withdrawals before creating a node. A call that gives up here has nothing
             // to withdraw, so it adds no work for the next call.
@@ -188,7 +188,7 @@ public struct DoubleBarrier: Sendable {
         _ nodes: DoubleBarrierNodes, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstReads?) {
         let client = attempt.client
-        var parents = ParentGuess(path, of: client, acl: acl)
+        var parents = ParentCreator(path, of: client, acl: acl)
         while true {
             do throws(ZooKeeperError) {
                 do throws(ZooKeeperError) {

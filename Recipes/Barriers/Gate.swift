@@ -95,7 +95,7 @@ public struct Gate: Sendable {
     /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request.
     public func pass(timeout: Duration? = nil) async throws(ZooKeeperError) {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        try await Attempt.run(sessions, at: path, by: deadline, afterLoss: .beginsAnew) {
+        try await Attempt.run(sessions, at: path, by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
             while true {
                 do throws(ZooKeeperError) {

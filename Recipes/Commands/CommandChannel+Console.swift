@@ -177,13 +177,13 @@ extension CommandChannel {
             private let channel: CommandChannel
             private let number: Int32
             private var changes: Group.Changes.AsyncIterator?
-            private var following: Following
+            private var following: SessionFollower
             private var isOver = false
 
             init(channel: CommandChannel, number: Int32) {
                 self.channel = channel
                 self.number = number
-                following = Following(channel.sessions)
+                following = SessionFollower(channel.sessions)
             }
 
             /// The next status; `nil` at the end, and once the task was cancelled.

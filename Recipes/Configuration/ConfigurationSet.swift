@@ -54,7 +54,7 @@ public struct ConfigurationSet: Sendable {
     /// Reads the current version, like ``current()``. With `.latest`, the result reflects every version that any client
     /// published before the call.
     public func current(consistency: ReadConsistency) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
-        try await Attempt.run(sessions, at: path, acl: acl, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
+        try await Attempt.run(sessions, at: path, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             if consistency == .latest {
                 try await attempt.repeating { () throws(ZooKeeperError) in try await attempt.client.sync(path) }
             }

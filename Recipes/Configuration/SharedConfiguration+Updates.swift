@@ -28,7 +28,7 @@ extension SharedConfiguration {
         /// An iterator over the revisions of a value.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let configuration: SharedConfiguration
-            private var following: Following
+            private var following: SessionFollower
             private var tracker = RevisionTracker()
             private var change: Watch?
             private var skipped = 0
@@ -40,7 +40,7 @@ extension SharedConfiguration {
 
             init(configuration: SharedConfiguration) {
                 self.configuration = configuration
-                following = Following(configuration.sessions)
+                following = SessionFollower(configuration.sessions)
             }
 
             /// The next revision; `nil` once the task was cancelled.

@@ -28,7 +28,7 @@ extension MasterElection {
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let contenders: Contenders
             private let firstCome: FirstComeLock?
-            private var following: Following
+            private var following: SessionFollower
             private var change: Watch?
             private var last: Contender??
             /// Children that only look like candidates.
@@ -37,7 +37,7 @@ extension MasterElection {
             init(contenders: Contenders, firstCome: FirstComeLock?) {
                 self.contenders = contenders
                 self.firstCome = firstCome
-                following = Following(contenders.sessions)
+                following = SessionFollower(contenders.sessions)
             }
 
             /// The next leader; `nil` once the task was cancelled.

@@ -76,7 +76,7 @@ public struct HeartbeatMonitor: Sendable {
             private let start: Instant
             /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
             /// failed request.
-            private var connection: ConnectionWitness?
+            private var connection: ConnectionMonitor?
             private var isFirst = true
             /// Whether to poll at once, instead of waiting for the interval or for a member to join or leave.
             private var isDue = true
@@ -122,7 +122,7 @@ public struct HeartbeatMonitor: Sendable {
                         isDue = false
                         let now = runtime.now.duration(since: start)
                         let isAfterGap = connection?.isUnbroken != true
-                        if isAfterGap { connection = ConnectionWitness(of: attempt.client) }
+                        if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
                         // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
                         let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
                         let changed = judge.look(members, at: now, afterGap: isAfterGap, stalled: stall)

@@ -141,7 +141,7 @@ final class MembershipKeeper: Sendable {
             }
             throw ZooKeeperError(.nodeExists, path: path, message: "other clients re-created the node repeatedly")
         } catch {
-            if mayExist, !error.isSessionOver { client.cleaner.disown(path) }
+            if mayExist, !error.isSessionOver { client.cleaner.deleteIfOwned(path) }
             throw error
         }
     }
@@ -213,7 +213,7 @@ final class MembershipKeeper: Sendable {
         let next = try await join(attempt, waitingFor: others, .respect)
         state.withLock { ($0.incarnation, $0.owner) = (next, attempt.client.sessionID) }
         // If the member has left during the rejoin, delete the node that was just created.
-        if ending.value != nil { attempt.client.cleaner.disown(path, incarnation: next) }
+        if ending.value != nil { attempt.client.cleaner.deleteIfOwned(path, incarnation: next) }
     }
 
     /// Waits until the node created at zxid `incarnation` no longer exists.
@@ -285,12 +285,12 @@ final class MembershipKeeper: Sendable {
     func leave() async {
         guard finish(.released) else { return }
         let client = client
-        await client.wait(for: client.cleaner.disown(path, incarnation: incarnation))
+        await client.wait(for: client.cleaner.deleteIfOwned(path, incarnation: incarnation))
     }
 
     func abandon() {
         guard finish(.released) else { return }
-        client.cleaner.disown(path, incarnation: incarnation)
+        client.cleaner.deleteIfOwned(path, incarnation: incarnation)
     }
 
     func lostError(underlying: (any Error)? = nil) -> ZooKeeperError {

@@ -48,7 +48,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         guard ending.fire(.released) else { return }
         let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
         maintenance?.cancel()
-        client.cleaner.disown(path)
+        client.cleaner.deleteIfOwned(path)
     }
 
     /// The instance as it was registered or last changed.
@@ -90,7 +90,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         guard ending.fire(.released) else { return }
         let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
         maintenance?.cancel()
-        await client.wait(for: client.cleaner.disown(path))
+        await client.wait(for: client.cleaner.deleteIfOwned(path))
     }
 
     // MARK: - Maintaining the node
@@ -101,7 +101,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         let (sessions, path, acl) = (sessions, path, acl)
         let client: ZooKeeperClient
         do throws(ZooKeeperError) {
-            client = try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .beginsAnew) {
+            client = try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts) {
                 attempt throws(ZooKeeperError) in
                 try await attempt.register(data)
                 return attempt.client
@@ -124,7 +124,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             guard error?.code != .cancelled, self?.ending.fire(error.map { .failed($0) } ?? .replaced) == true,
                 let error, !error.isSessionOver
             else { return }
-            self?.state.withLock { $0.client }.cleaner.disown(path)
+            self?.state.withLock { $0.client }.cleaner.deleteIfOwned(path)
         }
         state.withLock { $0.maintenance = maintenance }
     }

@@ -128,7 +128,7 @@ public struct Once: Sendable {
     }
 
     private func isRecorded(_ source: any SessionSource, by deadline: Deadline) async throws(ZooKeeperError) -> Bool {
-        try await Attempt.run(source, at: path, by: deadline, afterLoss: .beginsAnew) {
+        try await Attempt.run(source, at: path, by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
             try await attempt.repeating { () throws(ZooKeeperError) in
                 try isRecord(await attempt.client.exists(donePath))
@@ -156,7 +156,7 @@ public struct Once: Sendable {
     }
 
     private func untilRecorded() async throws(ZooKeeperError) {
-        try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
+        try await Attempt.run(sessions, at: path, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             try await attempt.repeating { () throws(ZooKeeperError) in
                 while try await !isRecord(attempt.watchExists(donePath)) { _ = try await attempt.wait() }
             }

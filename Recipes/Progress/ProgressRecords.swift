@@ -29,14 +29,14 @@ struct ProgressRecords: Sendable {
             do throws(ZooKeeperError) {
                 // Serialise this write with any pending removal of the worker's node, which deletes by name and could
                 // hit the record.
-                try await PathTurns.shared.run(at: path, of: client) { () async throws(ZooKeeperError) in
+                try await PathMutex.shared.run(at: path, of: client) { () async throws(ZooKeeperError) in
                     guard done.value == nil else { return }
                     try await write(try last.bytes(for: path), at: path, replacing: owner, client)
                 }
             } catch {
                 if error.code.isWorthReconnecting || error.isSessionOver { throw error }
                 // The record cannot be written, so at least delete the node that shows the worker as running.
-                client.cleaner.disown(path)
+                client.cleaner.deleteIfOwned(path)
             }
             done.fire(())
             try await prune(client)

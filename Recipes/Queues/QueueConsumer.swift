@@ -56,7 +56,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
 
     private func unlessClosing<R, Failure: Error>(_ wait: () async throws(Failure) -> R) async throws(Failure) -> R? {
         guard let closing else { return try await wait() }
-        return try await Duty.unless(closing, wait)
+        return try await Standby.unless(closing, wait)
     }
 
     /// Runs the body, and then finishes the item or gives it back. Returns whether the item was handled without an
@@ -67,7 +67,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                 do {
                     try await body(delivery)
                 } catch {
-                    let isStop = await Duty.isStop(error, closing, on: core.client.runtime)
+                    let isStop = await Standby.isStop(error, closing, on: core.client.runtime)
                     // A body that was cancelled because the claim was lost has nothing to give back.
                     guard delivery.hold.isLive else { throw error }
                     if isStop {

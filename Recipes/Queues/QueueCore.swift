@@ -573,7 +573,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     ) async throws(ZooKeeperError) {
         // If the watch has ended, return; the next call of `waitForRoom` sets a new one.
         while (try? watch.takeUnread()) != nil, try await count() > most {
-            watch.whenUnread(attempt.bell)
+            watch.whenUnread(attempt.waker)
             _ = try await attempt.wait(upTo: QueueListing.recheck)
         }
     }
@@ -652,7 +652,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
         let claims = pipeline.watchNames(below: nodes.claims)
         await pipeline.send()
         let items = try await listing.names(all: false, with: client)
-        listing.whenChanged(attempt.bell)
+        listing.whenChanged(attempt.waker)
         return WatchedQueue(items: items, claimed: try await claimed(claims, attempt))
     }
 

@@ -83,7 +83,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
             // This task is never cancelled. If the client is deallocated meanwhile, the end of its session removes the
             // claim.
             try? await runtime.sleep(for: pause)
-            client?.cleaner.disown(path, incarnation: claimed)
+            client?.cleaner.deleteIfOwned(path, incarnation: claimed)
         }
     }
 
@@ -114,7 +114,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// client earlier may cause the item to be delivered again.
     package func waitUntilSettled() async {
         guard let settled = settlement.withLock({ $0 }), settled.value == nil else { return }
-        _ = await Duty.unless(settled) { for await _ in core.client.states {} }
+        _ = await Standby.unless(settled) { for await _ in core.client.states {} }
     }
 
     /// The operations that release the claim. After the last allowed delivery they also move the item to the dead
@@ -156,7 +156,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     // If the servers rejected the transaction, delete the claim anyway, or it would block any item of
                     // this name.
                     let isRefused = !error.code.isWorthReconnecting && !error.isOutcomeUnknown && !error.isSessionOver
-                    if isRefused { client.cleaner.disown(path, incarnation: claimed) }
+                    if isRefused { client.cleaner.deleteIfOwned(path, incarnation: claimed) }
                     throw error
                 }
             }

@@ -11,11 +11,11 @@ struct QueueIncarnation: Sendable {
     private let created: Zxid?
     private let watch: Watch
     /// Detects reconnections, after which requests can overtake the watch's event.
-    private let connection: ConnectionWitness
+    private let connection: ConnectionMonitor
 
     /// Reads the node's `Stat` and sets a watch on it, in one request.
     init(at path: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
-        connection = ConnectionWitness(of: client)
+        connection = ConnectionMonitor(of: client)
         let (stat, watch) = try await OptionalWatches(of: client).watchExists(path)
         created = stat?.czxid
         self.watch = watch

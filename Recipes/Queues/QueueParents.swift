@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Creates the parents that a queue transaction needs. Each parent that may be missing has a ``ParentGuess``, which
+/// Creates the parents that a queue transaction needs. Each parent that may be missing has a ``ParentCreator``, which
 /// creates it speculatively in the same round trip.
 struct QueueParents {
     private let client: ZooKeeperClient
     private let acl: [ACL]
-    private var guesses: [(path: String, guess: ParentGuess)] = []
+    private var guesses: [(path: String, guess: ParentCreator)] = []
 
     /// Prepares the parents of marks and claims, which are containers and may have been removed. The queue's own node
     /// is persistent, so it is created only if it is known to be missing.
@@ -21,7 +21,7 @@ struct QueueParents {
             guard let parent = NodePath(path).parent?.text, !guesses.contains(where: { $0.path == parent }) else {
                 continue
             }
-            guesses.append((parent, ParentGuess(parent, of: client, acl: acl, levels: 2, isMissing: areMissing)))
+            guesses.append((parent, ParentCreator(parent, of: client, acl: acl, levels: 2, isMissing: areMissing)))
         }
         if areMissing { add(nodes.items, isNumbered: true) }
     }
@@ -48,6 +48,6 @@ struct QueueParents {
     /// container would be removed and its sequence numbers would restart.
     private mutating func add(_ path: String, isNumbered: Bool) {
         let mode: CreateMode = isNumbered ? .persistent : .container
-        guesses.append((path, ParentGuess(path, of: client, mode: mode, acl: acl, isMissing: true)))
+        guesses.append((path, ParentCreator(path, of: client, mode: mode, acl: acl, isMissing: true)))
     }
 }

@@ -105,7 +105,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
             return try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, nil) }
         }
         do throws(ZooKeeperError) {
-            try await Duty.closing(at: end) { closing throws(ZooKeeperError) in
+            try await Standby.closing(at: end) { closing throws(ZooKeeperError) in
                 try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, closing) }
             }
         } catch {

@@ -109,12 +109,12 @@ public struct Schedule: Sendable {
     public func run(
         until end: @escaping @Sendable () async throws -> Void, _ job: (Run) async throws -> Void
     ) async throws {
-        try await Duty.closing(at: end) { try await run(closing: $0, job) }
+        try await Standby.closing(at: end) { try await run(closing: $0, job) }
     }
 
     /// Acts as a scheduler until `closing` fires, after which no new run starts.
     package func run(closing: OneShot<Void>, _ job: (Run) async throws -> Void) async throws {
-        try await Duty.serve(among: schedulers, as: Scheduler.recipe, until: closing, standingBy: standBy) { hold in
+        try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: closing, standingBy: standBy) { hold in
             try await Scheduler(schedule: self, hold: hold, closing: closing).run(job)
         }
     }

@@ -31,7 +31,7 @@ struct ScheduleAdmin: Sendable {
 
     /// Waits until another scheduler is active and has written its timetable, and returns the status.
     func statusAsStandby() async throws(ZooKeeperError) -> Schedule.Status {
-        try await Attempt.run(sessions, at: path, afterLoss: .beginsAnew) { attempt throws(ZooKeeperError) in
+        try await Attempt.run(sessions, at: path, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             var isWatching = false
             while true {
                 let status = try await attempt.repeating { () throws(ZooKeeperError) in

@@ -126,7 +126,7 @@ struct Scheduler: Sendable {
     /// Sleeps until `end` or until a watch fires. Returns whether the control node may have changed; `nil` at a
     /// shutdown.
     private func sleep(until end: Instant, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool? {
-        try await Duty.unless(closing) { () async throws(ZooKeeperError) in
+        try await Standby.unless(closing) { () async throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 return try await attempt.wait(upTo: max(.zero, end.duration(since: client.runtime.now))) != nil
             } catch {
@@ -153,7 +153,7 @@ struct Scheduler: Sendable {
                 }
             }
         } catch {
-            let isInterrupted = await Duty.isStop(error, closing, on: client.runtime)
+            let isInterrupted = await Standby.isStop(error, closing, on: client.runtime)
             (outcome, reason) = isInterrupted ? (.interrupted, nil) : (.failed, "\(error)")
         }
         let time = client.runtime.now.duration(since: claim.moment)

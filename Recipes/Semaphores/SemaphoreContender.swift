@@ -39,7 +39,7 @@ final class SemaphoreContender {
     private var phase = Phase.nothing
     private var rounds = 0
     private let watcher: PredecessorWatcher
-    private var leaseParents: ParentGuess
+    private var leaseParents: ParentCreator
     /// Whether the servers have rejected a receipt for the next waiter, so that later transactions omit it.
     private var isReceiptRefused = false
     /// The pending reads of the leases and the limit, if they were sent together with the first listing of the queue.
@@ -52,7 +52,7 @@ final class SemaphoreContender {
         self.plan = plan
         self.permits = permits
         id = AttemptID(drawnBy: attempt.client).marked
-        leaseParents = ParentGuess(plan.leases, of: attempt.client, acl: plan.acl)
+        leaseParents = ParentCreator(plan.leases, of: attempt.client, acl: plan.acl)
         watcher = PredecessorWatcher(attempt, at: plan.locks, as: .lock, isShared: false, report: report)
     }
 

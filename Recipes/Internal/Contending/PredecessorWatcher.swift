@@ -10,7 +10,7 @@ final class PredecessorWatcher {
     private let parent: String
     /// How often a waiting contender refreshes its position, or `nil` if the caller has not asked for positions.
     private let reportInterval: Duration?
-    private var parents: ParentGuess
+    private var parents: ParentCreator
     /// The optimisations, or `nil` if they are switched off. To read the plain algorithm, assume `nil` throughout.
     var shortcuts: LockShortcuts?
     /// A listing that has been requested but not yet used, with the number of the connection at that time.
@@ -22,7 +22,7 @@ final class PredecessorWatcher {
         self.attempt = attempt
         self.parent = parent
         reportInterval = report?.interval
-        parents = ParentGuess(parent, of: attempt.client, acl: attempt.acl)
+        parents = ParentCreator(parent, of: attempt.client, acl: attempt.acl)
         shortcuts = LockShortcuts(attempt, at: parent, as: kind, isShared: isShared, reportsPosition: report != nil)
     }
 

@@ -43,7 +43,7 @@ struct ArmedWatches: Sendable {
     }
 
     /// A callback that ends a wait although no watch has fired.
-    var bell: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.wakeNumber)) } }
+    var waker: @Sendable () -> Void { { [inbox] in inbox.put((0, Self.wakeNumber)) } }
 
     private static var wakeNumber: UInt64 { 0 }
 
@@ -62,7 +62,7 @@ struct ArmedWatches: Sendable {
 
     /// Waits until a watch fires or `limit` passes. The watch that fired is removed.
     ///
-    /// - Returns: the watch's path, `wakePath` if ``bell`` was called, or `nil` on a timeout.
+    /// - Returns: the watch's path, `wakePath` if ``waker`` was called, or `nil` on a timeout.
     mutating func wait(
         upTo limit: Duration?, on runtime: any ClientRuntime, whenWoken wakePath: String
     ) async throws(ZooKeeperError) -> String? {

@@ -30,7 +30,7 @@ extension Attempt {
             }
             throw ZooKeeperError(.nodeExists, path: path, message: "other clients re-created the node repeatedly")
         } catch {
-            if !error.isSessionOver { client.cleaner.disown(path) }
+            if !error.isSessionOver { client.cleaner.deleteIfOwned(path) }
             throw error
         }
     }

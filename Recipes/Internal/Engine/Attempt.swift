@@ -58,7 +58,7 @@ final class Attempt {
         /// The attempt throws, because it may have made a persistent change that must not be repeated.
         case ends
         /// The attempt restarts on the next session, if there is one. Its ephemeral nodes end with the old session.
-        case beginsAnew
+        case restarts
     }
 
     /// Runs `body` in a new attempt. When the deadline passes, `body` is cancelled and `deadlineExceeded` is thrown.
@@ -84,7 +84,7 @@ final class Attempt {
                 if error.code == .badArguments, let violation = NodePath(path).violation {
                     throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
                 }
-                guard afterLoss == .beginsAnew, waits else { throw error }
+                guard afterLoss == .restarts, waits else { throw error }
                 client = try source.successor(of: client, after: error)
             }
         }
@@ -199,10 +199,10 @@ final class Attempt {
     }
 
     /// A thread-safe callback that ends the current or the next ``wait(upTo:)``, which then returns the attempt's path.
-    var bell: @Sendable () -> Void {
+    var waker: @Sendable () -> Void {
         let armed = watches ?? ArmedWatches()
         watches = armed
-        return armed.bell
+        return armed.waker
     }
 
     /// Waits until one of the attempt's watches fires. A watch that fired before the call ends the wait at once.

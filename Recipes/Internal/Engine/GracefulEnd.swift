@@ -50,7 +50,7 @@ final class GracefulEnd: Sendable {
 
     /// Returns whether a body threw `error` because of cancellation or the shutdown, rather than because it failed.
     func isStop(_ error: any Error, on client: ZooKeeperClient) async -> Bool {
-        await Duty.isStop(error, closing, on: client.runtime)
+        await Standby.isStop(error, closing, on: client.runtime)
     }
 
     /// Runs work that would wait through any outage, and cancels it if the client is disconnected during the shutdown.

@@ -38,7 +38,7 @@ final class KnownNodes: SessionLocal {
     /// The data version at which a node was found suitable for generating sequential ids. A stored `nil` means that the
     /// client may not read the node.
     let idVersions = Table<Int32?>()
-    /// The time until which each parent is assumed to exist; see ``ParentGuess``.
+    /// The time until which each parent is assumed to exist; see ``ParentCreator``.
     let parents = Table<Instant>()
     /// The range of revisions in each configuration's history after this session's last publication.
     let histories = Table<ClosedRange<Int32>>()

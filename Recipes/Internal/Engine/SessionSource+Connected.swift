@@ -13,7 +13,7 @@ extension SessionSource {
         case .connected, .reconnected, .readOnly: return present
         case .connecting, .suspended, .expired, .closed, .authenticationFailed: break
         }
-        return try await Attempt.run(self, at: path, by: deadline, afterLoss: .beginsAnew) {
+        return try await Attempt.run(self, at: path, by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
             try await attempt.client.awaitConnection(for: path, readsSuffice: true)
             return attempt.client

@@ -91,8 +91,8 @@ extension ZooKeeperClient {
     }
 
     /// Syncs, and then deletes the node if this session owns it. If `incarnation` is given, the `czxid` must match.
-    func disown(_ path: String, incarnation: Zxid?) async throws(ZooKeeperError) {
-        try await PathTurns.shared.run(at: path, of: self) { () async throws(ZooKeeperError) in
+    func deleteIfOwned(_ path: String, incarnation: Zxid?) async throws(ZooKeeperError) {
+        try await PathMutex.shared.run(at: path, of: self) { () async throws(ZooKeeperError) in
             try await sync(path)
             guard let stat = try await exists(path), stat.ephemeralOwner == sessionID,
                 incarnation == nil || incarnation == stat.czxid
@@ -115,7 +115,7 @@ extension Cleaner {
     /// Deletes a node in the background if the client's session owns it. If `incarnation` is given, the node's `czxid`
     /// must match.
     @discardableResult
-    func disown(_ path: String, incarnation: Zxid? = nil) -> Task<Void, Never> {
-        start { client throws(ZooKeeperError) in try await client.disown(path, incarnation: incarnation) }
+    func deleteIfOwned(_ path: String, incarnation: Zxid? = nil) -> Task<Void, Never> {
+        start { client throws(ZooKeeperError) in try await client.deleteIfOwned(path, incarnation: incarnation) }
     }
 }

@@ -15,13 +15,13 @@ extension Hold {
         guard !client.scopes.isClosing else { throw .closing(at: path) }
         guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
             return try await Attempt.run(
-                sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .beginsAnew, body)
+                sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts, body)
         }
         do throws(ZooKeeperError) {
             let hold = try await client.within(RecipeStep(.wait, of: recipe, at: path)) {
                 () async throws(ZooKeeperError) -> Hold? in
                 try await Attempt.run(
-                    sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .beginsAnew,
+                    sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
                     recipeTrace: recipeTrace, body)
             }
             if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }

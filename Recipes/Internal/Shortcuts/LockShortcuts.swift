@@ -1,9 +1,6 @@
 import ConclaveClient
 import ConclaveCore
 
-/// A runtime that can switch the shortcuts off, as the simulator's does.
-package protocol LockShortcutSwitch { var usesLockShortcuts: Bool { get } }
-
 /// Chooses the optimisations that one contender of a lock may use, and passes the contender's events on to them.
 ///
 /// | Shortcut | Saves |
@@ -26,7 +23,7 @@ struct LockShortcuts {
 
     /// Returns `nil` if the client's runtime has switched the shortcuts off.
     init?(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, reportsPosition: Bool) {
-        guard (attempt.client.runtime as? any LockShortcutSwitch)?.usesLockShortcuts ?? true else { return nil }
+        guard attempt.client.runtime.usesLockShortcuts else { return nil }
         self.attempt = attempt
         // A hold of another client counts too, because that client may know the same queue by another path.
         mayDeadlock = TaskHolds.current.contains { scope in
@@ -57,7 +54,7 @@ struct LockShortcuts {
     /// Calls `submit`, which queues the create request, and joins the local line in the same atomic step.
     mutating func join(_ line: LocalWaiter.SharedLine?, _ submit: () -> Void) {
         guard let role, let line else { return submit() }
-        waiter = LocalWaiter(on: line, of: attempt.client, as: role, wake: attempt.bell, submit: submit)
+        waiter = LocalWaiter(on: line, of: attempt.client, as: role, wake: attempt.waker, submit: submit)
     }
 
     /// Records the contender's new node. Returns `true` if `listing` is incomplete, so that the caller must discard it.

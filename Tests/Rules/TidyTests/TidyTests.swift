@@ -57,8 +57,9 @@ import Testing
             "Recipes/Configuration/ConfigurationBackup.swift", "Recipes/Naming/ServiceInstance.swift",
             "Recipes/Naming/ServicePicker.swift",
         ]
+        let folders = ["Recipes/", "Sources/Client/ConclaveClient/", "Sources/Tool/ConclaveMirror/"]
         for file in tree.files
-        where (file.path.hasPrefix("Recipes/") || file.path.hasPrefix("Sources/Client/ConclaveClient/"))
+        where folders.contains(where: { file.path.hasPrefix($0) })
             && !exempt.contains(where: { file.path.hasPrefix($0) })
         {
             let found = file.lines(matching: banned).filter { !$0.contains("addTask {") }
@@ -88,7 +89,7 @@ import Testing
         ]
         let folders = [
             "Recipes/", "Sources/Client/ConclaveClient/", "Sources/Client/ConclaveSession/",
-            "Sources/Server/ConclaveTree/",
+            "Sources/Server/ConclaveTree/", "Sources/Tool/ConclaveMirror/",
         ]
         for file in tree.files
         where folders.contains(where: { file.path.hasPrefix($0) }) && !exempt.contains(file.path) {

@@ -22,6 +22,8 @@ package protocol ClientRuntime: AnyObject, Sendable {
     func sleep(until moment: Instant) async throws(CancellationError)
     /// The executor for detached tasks, or `nil` for Swift's default executor. Child tasks inherit it.
     var executor: (any TaskExecutor)? { get }
+    /// Whether locks use their optimisations. Only the simulator turns them off, to check the plain algorithm.
+    var usesLockShortcuts: Bool { get }
     /// Schedules `work` on the event loop. Work runs in the order of submission.
     func submit(_ work: @escaping @Sendable () -> Void)
 
@@ -57,6 +59,8 @@ package protocol ClientConnection: AnyObject, Sendable {
 }
 
 extension ClientRuntime {
+    package var usesLockShortcuts: Bool { true }
+
     package var sessionNow: Instant { now }
 
     package func sleep(for duration: Duration) async throws(CancellationError) {

@@ -4,12 +4,11 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveSimulator
 import ConclaveSystem
-import Recipes
 
 /// What a real client runs on in the simulator: the process's tasks, the run's clocks and chance, the simulated network.
 ///
 /// Confined like ``ClientProcess``.
-final class SimulatedRuntime: ClientRuntime, LockShortcutSwitch, @unchecked Sendable {
+final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     /// The client's present connection, or the attempt to get it.
     private struct Line {
         let number: UInt32

@@ -5,7 +5,7 @@ import ConclaveSystem
 ///
 /// The absence of failed requests does not prove that, because a request made while disconnected waits for a
 /// connection.
-final class ConnectionWitness: Sendable {
+final class ConnectionMonitor: Sendable {
     private let loss = OneShot<Void>()
     private let task: Task<Void, Never>
 

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// Holds the session from which an async sequence reads, and switches to the next session when that one is lost.
-struct Following: Sendable {
+struct SessionFollower: Sendable {
     private let sessions: any SessionSource
     private(set) var client: ZooKeeperClient
 

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSystem
 
 /// Runs a long-lived job in one of several processes, while the others stand by in the queue of a lock.
-enum Duty {
+enum Standby {
     /// Runs `work` whenever this process holds the lock. Returns when the task is cancelled or `closing` has fired.
     ///
     /// - Parameters:

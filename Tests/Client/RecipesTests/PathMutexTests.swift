@@ -7,7 +7,7 @@ import Testing
 
 /// Two clean-ups of one client at one path deleted another client's node: seed 309 of the simulator's profile `network`, with all recipes.
 @Suite("Turns at a path", .live)
-struct PathTurnsTests {
+struct PathMutexTests {
     private final class Owner: Sendable {
         private let state = Mutex((working: 0, most: 0))
         var most: Int { state.withLock { $0.most } }
@@ -24,7 +24,7 @@ struct PathTurnsTests {
 
     @Test("At one path of one owner one works at a time, and a failure passes the turn on")
     func oneAtATime() async {
-        let (turns, owner) = (PathTurns(), Owner())
+        let (turns, owner) = (PathMutex(), Owner())
         await withTaskGroup(of: Void.self) { group in
             for number in 0..<100 {
                 group.addTask {
@@ -42,7 +42,7 @@ struct PathTurnsTests {
 
     @Test("Other paths and other owners do not wait")
     func apart() async throws {
-        let (turns, owner) = (PathTurns(), Owner())
+        let (turns, owner) = (PathMutex(), Owner())
         try await turns.run(at: "/a", of: owner) { () async throws(ZooKeeperError) in
             try await turns.run(at: "/b", of: owner) { () async throws(ZooKeeperError) in }
             try await turns.run(at: "/a", of: Owner()) { () async throws(ZooKeeperError) in }

@@ -7,8 +7,8 @@ import Synchronization
 /// ZooKeeper deletes by name. If two tasks of one client both check that their session owns a node and then delete it,
 /// the second delete could hit a new node that another client has created in between. Tasks of other clients fail the
 /// ownership check, so only the tasks of one client need to be serialised.
-final class PathTurns: Sendable {
-    static let shared = PathTurns()
+final class PathMutex: Sendable {
+    static let shared = PathMutex()
 
     private struct Key: Hashable {
         let owner: ObjectIdentifier

@@ -5,7 +5,7 @@ import ConclaveCore
 ///
 /// The first try creates only the parent, unless the session has used it recently. If the request fails with `noNode`,
 /// the second try creates its ancestors too. After that, ``Parents`` creates them one by one and reports any error.
-struct ParentGuess {
+struct ParentCreator {
     /// How long a parent is assumed to exist after its last use. By default, servers delete empty containers once a
     /// minute.
     private static let memory = Duration.seconds(5)

@@ -81,7 +81,7 @@ public struct CountBarrier: Sendable {
     // MARK: - Passing
 
     /// A round's number, and the tracker of that round's members.
-    private typealias Members = (round: Int32, list: RollCall)
+    private typealias Members = (round: Int32, list: ArrivalTracker)
 
     /// Joins the current round and waits until it ends.
     ///
@@ -99,7 +99,7 @@ public struct CountBarrier: Sendable {
                     var value = try value(of: node)
                     var arrival = Arrival.mayBeLast
                     if let before {
-                        let list = rollCall(as: id, in: version, of: value.count, before)
+                        let list = arrivalTracker(as: id, in: version, of: value.count, before)
                         arrival = try await join(list, version, value, before, attempt)
                         joined = (version, list)
                     }
@@ -171,13 +171,13 @@ public struct CountBarrier: Sendable {
         return (node, try await names?.value())
     }
 
-    private func rollCall(as id: String, in round: Int32, of count: Int, _ before: Children) -> RollCall {
+    private func arrivalTracker(as id: String, in round: Int32, of count: Int, _ before: Children) -> ArrivalTracker {
         let prefix = "\(round)-"
         // Members of earlier rounds may leave at any time without breaking this round. The listing has all of them,
         // because a finished round cannot be joined.
         let departures =
             breaks ? DepartureCount(before, leaving: Set(names: before.names.filter { !$0.hasPrefix(prefix) })) : nil
-        return RollCall(of: count, at: path, as: prefix + id, prefix: prefix, breaks: breaks, departures)
+        return ArrivalTracker(of: count, at: path, as: prefix + id, prefix: prefix, breaks: breaks, departures)
     }
 
     /// What a member knows when it has joined.
@@ -192,7 +192,7 @@ public struct CountBarrier: Sendable {
     /// Creates this member's node in a round, and throws `badVersion` if the round has ended. If only this member was
     /// missing, the same transaction checks that the others are still present and opens the round.
     private func join(
-        _ list: RollCall, _ round: Int32, _ value: CountBarrierValue, _ before: Children, _ attempt: Attempt
+        _ list: ArrivalTracker, _ round: Int32, _ value: CountBarrierValue, _ before: Children, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Arrival {
         let others = before.names.filter { $0.hasPrefix("\(round)-") }.sorted().prefix(value.count - 1)
         var opens = others.count == value.count - 1 && others.count <= RecipeLimits.checkedMembers.value

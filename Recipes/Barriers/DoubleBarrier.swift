@@ -136,7 +136,7 @@ public struct DoubleBarrier: Sendable {
         let departures = breaks ? try await departures(nodes, attempt) : nil
         let (created, first) = try await createMemberNode(nodes, attempt)
         var asked = first
-        var members = rollCall(nodes, departures)
+        var members = arrivalTracker(nodes, departures)
         while true {
             do throws(ZooKeeperError) {
                 let look = asked.take()
@@ -144,7 +144,7 @@ public struct DoubleBarrier: Sendable {
                     if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
                         // A stale `ready` node was removed. Restart the count of departures, so that its deletion is
                         // not mistaken for a lost member.
-                        members = rollCall(nodes, nil)
+                        members = arrivalTracker(nodes, nil)
                         continue
                     }
                 } else {
@@ -174,8 +174,9 @@ public struct DoubleBarrier: Sendable {
         }
     }
 
-    private func rollCall(_ nodes: DoubleBarrierNodes, _ departures: DepartureCount?) -> RollCall {
-        RollCall(of: count, at: path, as: nodes.member, sign: DoubleBarrierNodes.readyName, breaks: breaks, departures)
+    private func arrivalTracker(_ nodes: DoubleBarrierNodes, _ departures: DepartureCount?) -> ArrivalTracker {
+        ArrivalTracker(
+            of: count, at: path, as: nodes.member, sign: DoubleBarrierNodes.readyName, breaks: breaks, departures)
     }
 
     /// Creates this member's node.

@@ -72,7 +72,7 @@ public struct HeartbeatMonitor: Sendable {
             private let group: Group
             private let interval: Duration?
             private var attempt: Attempt
-            private var judge: HeartbeatJudge
+            private var detector: FailureDetector
             private let start: Instant
             /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
             /// failed request.
@@ -86,7 +86,7 @@ public struct HeartbeatMonitor: Sendable {
                 group = monitor.group
                 interval = monitor.interval
                 attempt = Attempt(group.sessions.session, group.path)
-                judge = HeartbeatJudge(suspectAfter: monitor.suspectAfter, deadAfter: monitor.deadAfter)
+                detector = FailureDetector(suspectAfter: monitor.suspectAfter, deadAfter: monitor.deadAfter)
                 start = group.sessions.runtime.now
             }
 
@@ -125,10 +125,10 @@ public struct HeartbeatMonitor: Sendable {
                         if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
                         // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
                         let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
-                        let changed = judge.look(members, at: now, afterGap: isAfterGap, stalled: stall)
+                        let changed = detector.look(members, at: now, afterGap: isAfterGap, stalled: stall)
                         guard isFirst || !changed.isEmpty else { continue }
                         isFirst = false
-                        return HeartbeatReport(members: judge.everybody(at: now), changed: changed)
+                        return HeartbeatReport(members: detector.everybody(at: now), changed: changed)
                     } catch {
                         // This client's watches were removed, so read again and set new ones.
                         if error.code == .noWatcher { continue }

@@ -40,11 +40,11 @@ struct BarrierPartsTests {
     }
 
     @Test("A list of members tells whether all have come, and where it matters whether one has gone")
-    func rollCall() throws {
+    func arrivalTracker() throws {
         func judge(
             _ names: [String], cversion: Int32, breaks: Bool = true, since before: Children? = nil
-        ) throws -> RollCall.Finding {
-            try RollCall(
+        ) throws -> ArrivalTracker.Finding {
+            try ArrivalTracker(
                 of: 3, at: "/b", as: "1-b", prefix: "1-", sign: "ready", breaks: breaks, DepartureCount(before)
             ).judge(children(names, cversion: cversion))
         }
@@ -61,8 +61,8 @@ struct BarrierPartsTests {
     }
 
     @Test("A roll call that began while others left counts from its first list")
-    func lateRollCall() throws {
-        let members = RollCall(of: 3, at: "/b", as: "b", breaks: true, nil)
+    func lateArrivalTracker() throws {
+        let members = ArrivalTracker(of: 3, at: "/b", as: "b", breaks: true, nil)
         #expect(try members.judge(children(["b"], cversion: 9)) == .incomplete(first: "b"))
         #expect(try members.judge(children(["a", "b"], cversion: 10)) == .incomplete(first: "a"))
         #expect(try members.judge(children(["b"], cversion: 11)) == .broken)

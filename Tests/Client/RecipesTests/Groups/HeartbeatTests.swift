@@ -14,8 +14,8 @@ struct HeartbeatJudgeTests {
 
     static func words(_ changes: [MemberHealth]) -> [String] { changes.map { "\($0.name) \($0.condition)" } }
 
-    static func judge() -> HeartbeatJudge {
-        HeartbeatJudge(suspectAfter: .seconds(3), deadAfter: .seconds(10))
+    static func judge() -> FailureDetector {
+        FailureDetector(suspectAfter: .seconds(3), deadAfter: .seconds(10))
     }
 
     @Test("Silence makes suspect, then dead; a beat makes alive again")
@@ -57,7 +57,7 @@ struct HeartbeatJudgeTests {
 
     @Test("Without time limits only a node that goes counts")
     func noBeats() {
-        var judge = HeartbeatJudge(suspectAfter: nil, deadAfter: nil)
+        var judge = FailureDetector(suspectAfter: nil, deadAfter: nil)
         _ = judge.look([Self.member("a", 0)], at: .zero)
         #expect(judge.look([Self.member("a", 0)], at: .seconds(1_000_000)).isEmpty)
         #expect(judge.look([], at: .seconds(1_000_001)).map(\.condition) == [.dead(.gone)])
@@ -66,7 +66,7 @@ struct HeartbeatJudgeTests {
     @Test("No more than a thousand that have gone are remembered: the last ones")
     func memory() {
         var judge = Self.judge()
-        let limit = HeartbeatJudge.memoryLimit
+        let limit = FailureDetector.memoryLimit
         _ = judge.look([Self.member("m0", 0)], at: .zero)
         _ = judge.look((1...limit).map { Self.member("m\($0)", 0) }, at: .zero)
         #expect(judge.everybody(at: .zero).count == limit + 1)

@@ -52,7 +52,7 @@ struct HeartbeatWorkload: Sendable {
             for try await report in monitor.reports { note(report.changed) }
             return
         }
-        var judge = HeartbeatJudge(suspectAfter: suspect, deadAfter: dead)
+        var judge = FailureDetector(suspectAfter: suspect, deadAfter: dead)
         let start = program.process.now
         while await program.pause(place.suspectMilliseconds / 4) {
             guard let members = await play.judged({ try await group.members() }) else { continue }

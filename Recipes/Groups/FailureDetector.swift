@@ -5,7 +5,7 @@ import ConclaveCore
 /// A heartbeat writes the member's node, which increments its version. Silence is measured on the monitor's clock, from
 /// the poll that saw the last heartbeat, so the clocks of different machines are never compared. Time during which the
 /// monitor could not poll does not count as silence.
-package struct HeartbeatJudge: Sendable {
+package struct FailureDetector: Sendable {
     private struct Record {
         var member: GroupMember
         /// When the member's current version was first seen, by the monitor's clock.

@@ -7,7 +7,7 @@ import ConclaveCore
 /// member. Any member that detects a departure must tell the others. Each member counts departures from a listing made
 /// before it joined (``DepartureCount``). A new lowest member has joined before the previous lowest member sees it, so
 /// the periods that they cover overlap and no departure is missed.
-final class RollCall {
+final class ArrivalTracker {
     enum Finding: Hashable {
         case complete
         /// More members must arrive. `first` is the member with the lowest name.

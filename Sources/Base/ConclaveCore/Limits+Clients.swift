@@ -29,7 +29,7 @@ extension Limits {
         beyond: "The call throws `throttled`, or `badArguments` when connecting.",
         reason: "Each is sent again on every connection.")
 
-    package static let untoldEvents = Limit(
+    package static let undeliveredEvents = Limit(
         "events that wait for a program's `instruments` or `onEvent`", 1_000, .items,
         beyond: "The oldest ones are lost.",
         reason: "A slow log handler must not exhaust memory.")
@@ -39,7 +39,10 @@ extension Limits {
     package static let ofClients: [(title: String, limits: [Limit])] = [
         (
             "In a client",
-            [clientRequest, clientAnswer, clientUnreadEvents, clientRequests, clientOutput, credentials, untoldEvents]
+            [
+                clientRequest, clientAnswer, clientUnreadEvents, clientRequests, clientOutput, credentials,
+                undeliveredEvents,
+            ]
         )
     ]
 

@@ -17,7 +17,7 @@ extension Limits {
         "corrupt ranges of all logs together", 16 << 20, .bytes, beyond: needsLeader,
         reason: "The entries wait in memory until they are written.")
 
-    package static let keptCuts = Limit(
+    package static let keptLogTails = Limit(
         "truncated ends of logs in `conclave.replaced`", 16, .items, beyond: "The oldest is deleted.",
         reason: "Each failover can leave one. They were not known to be committed.")
 
@@ -40,7 +40,7 @@ extension Limits {
 
     static let ofRecovery: [(title: String, limits: [Limit])] = [
         ("Repair without a leader", [repairedEntry, damagedStretch, damagedStretches, repairedBytes]),
-        ("Histories", [keptCuts, epochTrail]),
+        ("Histories", [keptLogTails, epochTrail]),
         ("Backups and mirrors", [backupCatalog, mirroredBytes, mirroredNode]),
     ]
 }

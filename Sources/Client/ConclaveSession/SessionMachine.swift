@@ -90,7 +90,7 @@ package struct SessionMachine: Sendable {
         hasSeenQuorum = options.resumed != nil
         keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds, pingsOften: options.pingsOften)
         hold = HoldWindow(marginMilliseconds: options.holdMarginMilliseconds)
-        journal = SessionJournal(isEnabled: options.tellsEvents, session: options.resumed?.session ?? .none)
+        journal = SessionJournal(isEnabled: options.recordsEvents, session: options.resumed?.session ?? .none)
         requests = RequestPipeline(options)
         watches = SessionWatches(maximumFrameBytes: options.maximumFrameBytes)
         authentication = Authentication(options.credentials)

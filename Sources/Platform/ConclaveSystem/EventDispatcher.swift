@@ -3,7 +3,7 @@ import ConclaveCore
 /// Delivers events to an application's listener, one at a time and in order, from a separate task. The code that
 /// reports an event never waits for the listener, so it may hold a lock.
 ///
-/// If more than ``Limits/untoldEvents`` events are waiting, the oldest are dropped.
+/// If more than ``Limits/undeliveredEvents`` events are waiting, the oldest are dropped.
 package final class EventDispatcher<Event: Sendable>: Sendable {
     private let events: AsyncStream<Event>.Continuation
     private let task: Task<Void, Never>
@@ -13,7 +13,7 @@ package final class EventDispatcher<Event: Sendable>: Sendable {
     ///   - listener: is called with each event.
     package init(on executor: (any TaskExecutor)? = nil, _ listener: @escaping @Sendable (Event) -> Void) {
         let (stream, events) = AsyncStream<Event>.makeStream(
-            bufferingPolicy: .bufferingNewest(Limits.untoldEvents.value))
+            bufferingPolicy: .bufferingNewest(Limits.undeliveredEvents.value))
         self.events = events
         task = Task.detached(executorPreference: executor) {
             for await event in stream { listener(event) }

@@ -5,7 +5,7 @@ import Testing
 /// What a session's machine tells for logs and metrics.
 struct EventTests {
     private func conversation(_ servers: String = "a:1") throws -> Conversation {
-        try Conversation(servers) { $0.tellsEvents = true }
+        try Conversation(servers) { $0.recordsEvents = true }
     }
 
     @Test("Each step is told once, in order, with server, session and reason")
@@ -35,7 +35,7 @@ struct EventTests {
     @Test("Changing to a server with a quorum names the server that is left", arguments: ["a:1", "b:1", "c:1"])
     func changedServer(rich: String) throws {
         var talk = try Conversation("a:1,b:1,c:1") {
-            $0.tellsEvents = true
+            $0.recordsEvents = true
             $0.allowsReadOnly = true
         }
         talk.start()

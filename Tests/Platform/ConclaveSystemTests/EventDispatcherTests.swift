@@ -8,7 +8,7 @@ import Testing
 struct EventDispatcherTests {
     @Test("Events are heard in order, and those behind the limit push out the oldest", arguments: [0, 1])
     func limit(beyond: Int) async {
-        let limit = Limits.untoldEvents.value
+        let limit = Limits.undeliveredEvents.value
         let heard = Heard<Int>()
         let permits = BlockingQueue<Void>(limit: 1)
         let dispatcher = EventDispatcher<Int>(on: OwnThread()) { event in

@@ -36,7 +36,7 @@ struct PeerTests {
     ) {
         var gate = gate(port, isRequired: isRequired)
         var login = PeerLogin(port, DigestMD5(.servers, nonce: "b"), as: Login(user: "zk", password: password))
-        var (verdict, progress) = (PeerGate.Verdict.undecided, PeerLogin.Progress.goingOn)
+        var (verdict, progress) = (PeerGate.Verdict.undecided, PeerLogin.Progress.inProgress)
         var out = opening(port).flatMap { login.send([$0]) }
         while !out.isEmpty {
             var back: [UInt8] = []
@@ -67,7 +67,7 @@ struct PeerTests {
         var (optional, reply) = (gate(port, isRequired: false), [UInt8]())
         #expect(
             optional.received(opening(port), reply: &reply) == .passed(seven, opening(port)) && optional.flaw != nil)
-        let packets = LoginPacket(.goingOn).bytes + LoginPacket(.done, [1, 2]).bytes
+        let packets = LoginPacket(.inProgress).bytes + LoginPacket(.done, [1, 2]).bytes
         let forged = (port == .election ? opening(port).dropLast(9) : []) + packets + opening(port)
         for bytes in mutations(of: opening(port)) + mutations(of: forged) {
             var gate = gate(port)

@@ -9,7 +9,7 @@ import ConclaveCore
 /// Source: QuorumProtocol.md, section 10.
 package struct LoginPacket: Equatable, Sendable {
     package enum Status: Int32, Sendable {
-        case goingOn = 0
+        case inProgress = 0
         case done = 1
         case failed = -1
     }

@@ -192,7 +192,7 @@ extension ZooKeeperClient {
             }
             options.resumed = resume.map { SessionIdentity(session: $0.session, password: $0.password) }
             options.pingsOften = pingsOften
-            options.tellsEvents = instruments != nil
+            options.recordsEvents = instruments != nil
             return options
         }
 

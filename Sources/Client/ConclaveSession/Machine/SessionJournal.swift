@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Collects a session's lifecycle events for observers. Events are recorded only if ``SessionOptions/tellsEvents`` is
+/// Collects a session's lifecycle events for observers. Events are recorded only if ``SessionOptions/recordsEvents`` is
 /// set.
 struct SessionJournal: Sendable {
     private let isEnabled: Bool

@@ -35,7 +35,7 @@ package struct SessionOptions: Sendable {
     /// An existing session to resume instead of creating a new one.
     package var resumed: SessionIdentity?
     /// Whether to record lifecycle events for ``SessionMachine/takeEvents(now:)``.
-    package var tellsEvents = false
+    package var recordsEvents = false
     /// Whether to ping after a tenth of the session timeout instead of about a quarter. The command-line tool stops a
     /// job well before its session can expire. Frequent pings keep that deadline further away, so that the job survives
     /// a slower failover.

@@ -61,7 +61,7 @@ package struct LocalHistory: Sendable {
             return .everything("has diverged: its tree at \(last) differs from the leader's (digest mismatch)")
         }
         guard end.counter != 0 else { return nil }
-        if let theirs = offer?.trail, let twin = trail.twinEpoch(in: theirs, through: end) {
+        if let theirs = offer?.trail, let twin = trail.conflictingEpoch(in: theirs, through: end) {
             return .everything("has diverged from its leader in epoch \(twin)")
         }
         guard opening.kind != .diff else { return nil }

@@ -88,7 +88,7 @@ package struct PeerGate: Sendable {
         guard let packet = try LoginPacket.take(from: &unread) else { return false }
         guard hasChallenged else {
             hasChallenged = true
-            reply += LoginPacket(.goingOn, demand.conversation.challenge).bytes
+            reply += LoginPacket(.inProgress, demand.conversation.challenge).bytes
             return true
         }
         self.demand = nil

@@ -7,7 +7,7 @@ import ConclaveWire
 /// ``PeerGate``.
 package struct PeerLogin: Sendable {
     package enum Progress: Equatable, Sendable {
-        case goingOn
+        case inProgress
         /// The login has succeeded. The bytes arrived after the last SASL packet, and go to the machine.
         case done([UInt8])
         case failed(String)
@@ -40,7 +40,7 @@ package struct PeerLogin: Sendable {
         }
         hasBegun = true
         defer { held.removeFirst(count) }
-        return held[..<count] + LoginPacket(.goingOn).bytes
+        return held[..<count] + LoginPacket(.inProgress).bytes
     }
 
     package mutating func received(_ bytes: [UInt8], reply: inout [UInt8]) -> Progress {
@@ -48,18 +48,18 @@ package struct PeerLogin: Sendable {
         do {
             while let packet = try LoginPacket.take(from: &unread) {
                 switch (packet.status, confirmation) {
-                case (.goingOn, nil):
+                case (.inProgress, nil):
                     let answer = try conversation.respond(to: packet.token, as: login)
                     confirmation = answer.confirmation
-                    reply += LoginPacket(.goingOn, answer.response).bytes
+                    reply += LoginPacket(.inProgress, answer.response).bytes
                 case (.done, packet.token):
                     reply += held
                     return .done(unread)
                 case (.failed, _): return .failed("it refuses our name or our password")
-                case (.goingOn, _), (.done, _): return .failed("it does not prove that it knows our password")
+                case (.inProgress, _), (.done, _): return .failed("it does not prove that it knows our password")
                 }
             }
-            return .goingOn
+            return .inProgress
         } catch {
             return .failed("it does not answer by DIGEST-MD5 (quorum.auth.enableSasl): \(error)")
         }

@@ -140,7 +140,7 @@ extension PeerNetwork {
             let progress = login.received(bytes, reply: &reply)
             link.connection.send(reply)
             switch progress {
-            case .goingOn: link.stage = .loggingIn(login, closesThen: closesThen)
+            case .inProgress: link.stage = .loggingIn(login, closesThen: closesThen)
             case .failed(let reason):
                 complain(link.notReached, link.connection.peerAddress, "SASL: " + reason)
                 link.connection.close()

@@ -33,7 +33,7 @@ extension Store {
         try publish("cut-\(number).log", in: folder) { store, path throws(StorageError) in
             try store.copyLogs(behind: zxid, to: path)
         }
-        for old in earlier where old.number <= number - Limits.keptCuts.value {
+        for old in earlier where old.number <= number - Limits.keptLogTails.value {
             try volume.remove(PathText.join(folder, old.name))
         }
         try volume.synchronizeDirectory(folder)

@@ -16,8 +16,8 @@ struct HistoryOfferTests {
         for held in [zxid(1, 5), zxid(4, 9), zxid(5, 100)] { #expect(trail.fork(before: held) == nil) }
         var twin = trail
         twin.begin(4, tag: 41, behind: zxid(1, 5))
-        #expect(trail.twinEpoch(in: twin, through: zxid(4, 1)) == 4)
-        #expect(trail.twinEpoch(in: twin, through: zxid(1, 5)) == nil)
+        #expect(trail.conflictingEpoch(in: twin, through: zxid(4, 1)) == 4)
+        #expect(trail.conflictingEpoch(in: twin, through: zxid(1, 5)) == nil)
     }
 
     @Test("An offer comes back as it was, is bounded, and no changed byte traps")

@@ -104,7 +104,7 @@ package struct WorkloadClient: SimulatedClient {
         options.timeoutMilliseconds = Int32(world.random.between(400...4_000))
         options.connectTimeoutMilliseconds = 10_000
         if hasPhysics { options = SessionOptions() }
-        options.tellsEvents = hasPhysics
+        options.recordsEvents = hasPhysics
         stretch = setup.triesLimits ? Stretch(&world) : nil
         options.credentials = stretch?.credentials ?? []
         self.options = options

@@ -427,11 +427,11 @@ package struct SessionMachine: Sendable {
         if let refusal { throw refusal }
         let id = try requests.submit(
             request, for: purpose, interest, isLatest: isLatest, isConnected: isEstablished, now: now)
-        if isEstablished { noteSent(request.operation, interest, now: now) }
+        if isEstablished { noteSent(request.operation, interest) }
         return id
     }
 
-    private mutating func noteSent(_ operation: OperationCode, _ interest: WatchInterest?, now: Instant) {
+    private mutating func noteSent(_ operation: OperationCode, _ interest: WatchInterest?) {
         if let interest { watches.expect(interest) }
         if operation.reachesLeader { keepAlive.sentProof() }
     }
@@ -534,7 +534,7 @@ package struct SessionMachine: Sendable {
     private mutating func restoreSessionState(now: Instant) {
         for credential in authentication.sendAll() { writeAuthentication(credential) }
         for chunk in watches.rearm(since: lastZxidAnswered) { arm(chunk) }
-        while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest, now: now) }
+        while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest) }
     }
 
     /// Asks the server to restore the watches in `chunk`.

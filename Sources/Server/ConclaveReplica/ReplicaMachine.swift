@@ -146,7 +146,7 @@ package struct ReplicaMachine: Sendable {
     }
 
     /// Samples how long the thread has waited for a processor. Call it before a tick on systems that report this time.
-    package mutating func weighProcessor(now: Instant, _ waitedMilliseconds: () -> Int64?) {
+    package mutating func sampleProcessorWait(now: Instant, _ waitedMilliseconds: () -> Int64?) {
         member.health.processor.sample(everyMilliseconds: member.options.beatMilliseconds, now: now, waitedMilliseconds)
     }
 

@@ -141,7 +141,7 @@ struct ChangingAccessTests {
 
     @Test("Refusals are written ten times a second and a hundred times a minute at each port, and the rest is told")
     func ledger() {
-        var ledger = AccessLedger()
+        var ledger = RefusalLogLimiter()
         func written(_ port: AccessPort, second: Int64) -> [String] {
             (0..<20).compactMap { _ in
                 ledger.reason(

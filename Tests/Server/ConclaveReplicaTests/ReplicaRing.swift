@@ -238,7 +238,7 @@ struct ReplicaRing {
             }
             for index in nodes.indices where nodes[index].nextDeadline <= now {
                 let waited = processorWaits[nodes[index].options.myID, default: 0]
-                nodes[index].weighProcessor(now: now) { waited }
+                nodes[index].sampleProcessorWait(now: now) { waited }
                 nodes[index].handle(.tick, at: moment)
             }
             settle()

@@ -62,7 +62,7 @@ struct ReturningSessionTests {
 
     @Test("Later answers about a session wait behind a delayed one, others do not, and an ended session is not valid")
     func order() {
-        var answers = SessionAnswers()
+        var answers = RevalidationReplies()
         let write = Zxid(epoch: 1, counter: 5)
         for (session, zxid): (Int64, Zxid?) in [(1, write), (1, nil), (2, nil), (3, write)] {
             let answer = RevalidationAnswer(session: SessionID(rawValue: session), isValid: true)

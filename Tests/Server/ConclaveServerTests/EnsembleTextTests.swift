@@ -37,11 +37,17 @@ struct EnsembleTextTests {
         #expect(settings.standaloneEnabled && !settings.reconfigEnabled && settings.leaderServesClients)
         #expect(!settings.localSessionsEnabled && !settings.localSessionsUpgradingEnabled)
         #expect(!settings.readOnlyModeEnabled && !settings.listensOnAllAddresses && !settings.keepsConnectionsAlive)
-        #expect(settings.connectTimeoutMilliseconds == 5000)
-        #expect(settings.minimumNotificationMilliseconds == 200 && settings.maximumNotificationMilliseconds == 60_000)
-        #expect(settings.epochWaitMilliseconds == 1000 && settings.connectRetryMilliseconds == 100)
-        #expect(settings.committedLogCount == 500 && settings.snapshotSizeFactor == 0.33 && !settings.forcesSnapshots)
-        #expect(settings.concurrentSnapshots == 10 && settings.concurrentDifferences == 100)
+        #expect(settings.consensus.connectTimeoutMilliseconds == 5000)
+        #expect(
+            settings.consensus.electionMinimumMilliseconds == 200
+                && settings.consensus.electionMaximumMilliseconds == 60_000)
+        #expect(
+            settings.consensus.maximumWaitForEpochMilliseconds == 1000
+                && settings.consensus.connectRetryMilliseconds == 100)
+        #expect(
+            settings.consensus.commitLogCount == 500 && settings.consensus.snapshotSizeFactor == 0.33
+                && !settings.consensus.forceSnapshotSync)
+        #expect(settings.consensus.concurrentSnapshotLimit == 10 && settings.consensus.concurrentDifferenceLimit == 100)
         #expect(!settings.multipleAddressesEnabled && settings.files == nil && settings.servesClients)
     }
 
@@ -68,13 +74,20 @@ struct EnsembleTextTests {
             #expect(settings.leaderServesClients == !prefix.isEmpty && settings.localSessionsEnabled)
             #expect(settings.localSessionsUpgradingEnabled && settings.readOnlyModeEnabled)
             #expect(settings.connectToLeaderLimitTicks == 7 && settings.extraPacketBytes == 1000)
-            #expect(settings.listensOnAllAddresses && settings.connectTimeoutMilliseconds == 1)
+            #expect(settings.listensOnAllAddresses && settings.consensus.connectTimeoutMilliseconds == 1)
             #expect(settings.handshakeTimeoutMilliseconds == 2 && settings.addressTries == 11)
             #expect(settings.keepsConnectionsAlive && settings.multipleAddressesEnabled)
-            #expect(settings.minimumNotificationMilliseconds == 4 && settings.maximumNotificationMilliseconds == 5)
-            #expect(settings.epochWaitMilliseconds == 6 && settings.connectRetryMilliseconds == 7)
-            #expect(settings.committedLogCount == 800 && settings.snapshotSizeFactor == -1 && settings.forcesSnapshots)
-            #expect(settings.concurrentSnapshots == 9 && settings.concurrentDifferences == 10)
+            #expect(
+                settings.consensus.electionMinimumMilliseconds == 4
+                    && settings.consensus.electionMaximumMilliseconds == 5)
+            #expect(
+                settings.consensus.maximumWaitForEpochMilliseconds == 6
+                    && settings.consensus.connectRetryMilliseconds == 7)
+            #expect(
+                settings.consensus.commitLogCount == 800 && settings.consensus.snapshotSizeFactor == -1
+                    && settings.consensus.forceSnapshotSync)
+            #expect(
+                settings.consensus.concurrentSnapshotLimit == 9 && settings.consensus.concurrentDifferenceLimit == 10)
         }
     }
 
@@ -213,7 +226,7 @@ struct EnsembleTextTests {
         #expect(again.configuration.ensemble?.configuration.members.map(\.addresses[0].host) == ["a", "b", "x"])
         #expect(try parse(base + three + "commitLogCount=3").warnings.map { $0.contains("raised") } == [true])
         let factor = try parse(base + three + "snapshotSizeFactor=1.5")
-        #expect(factor.warnings.count == 1 && factor.configuration.ensemble?.snapshotSizeFactor == 0.33)
+        #expect(factor.warnings.count == 1 && factor.configuration.ensemble?.consensus.snapshotSizeFactor == 0.33)
         let upgrading = try parse(base + three + "localSessionsUpgradingEnabled=true").warnings
         #expect(upgrading.map { $0.contains("without localSessionsEnabled") } == [true])
     }

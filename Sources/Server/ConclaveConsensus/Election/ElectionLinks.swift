@@ -85,7 +85,7 @@ package struct ElectionLinks: Sendable {
     var open: [Open] = []
     var actions: [ElectionLinkAction] = []
     package internal(set) var monitor: PeerMonitor
-    var faults = PeerComplaints<ServerID>()
+    var faults = PeerFaultLimiter<ServerID>()
 
     /// - Parameter announcing: the election addresses at which peers should dial this server. The default is its first
     ///   address in the configuration.

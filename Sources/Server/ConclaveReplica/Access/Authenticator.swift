@@ -39,7 +39,7 @@ struct Authenticator: Sendable {
     /// The server's options, including the current users, which can be reloaded at run time.
     private(set) var options: ServerOptions
     var audit = AuditTrail()
-    private var refusalLines = AccessLedger()
+    private var refusalLines = RefusalLogLimiter()
     private var openNodeLines = LogRateLimiter(1)
     private var hasWarnedOfPassword = false
 

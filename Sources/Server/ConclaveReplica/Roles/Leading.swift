@@ -12,7 +12,7 @@ struct Leading: Sendable {
     private(set) var proposalSizes = ProposalSizes()
     /// The proposals that are held back until the pending reconfiguration is committed.
     private var afterChange: [Proposal] = []
-    private var revalidationReplies = SessionAnswers()
+    private var revalidationReplies = RevalidationReplies()
     /// The proposals of the current step. The array is reused to avoid allocations.
     private var batch: [Proposal] = []
 

@@ -1,3 +1,5 @@
+import ConclaveConsensus
+
 /// The keys that concern members of ensembles.
 extension ConfigurationKey {
     static let ensembleSections: [(title: String, keys: [ConfigurationKey])] = [
@@ -14,10 +16,11 @@ extension ConfigurationKey {
             "ticks after which a silent server counts as dead"),
         .member(
             "conclave.leaderTimeout", .property,
-            .number(\.leaderTimeoutMilliseconds, 0...int32, unit: "milliseconds, 0 off"), "800 ms",
+            .number(\.consensus.leaderTimeoutMilliseconds.asInt, 0...int32, unit: "milliseconds, 0 off"), "800 ms",
             "failover timeout: the time after which a hung leader is replaced; 0 uses `syncLimit`, as Apache does"),
         .member(
-            "conclave.leaseTime", .property, .number(\.leaseMilliseconds, 0...1_000, unit: "milliseconds, 0 off"),
+            "conclave.leaseTime", .property,
+            .number(\.consensus.leaseMilliseconds.asInt, 0...1_000, unit: "milliseconds, 0 off"),
             "20 ms",
             "leader lease: for how long a leader answers linearizable reads without asking its followers. An election can take this much "
                 + "longer; 0 to rely on no clock"),
@@ -70,7 +73,8 @@ extension ConfigurationKey {
             "multiAddress.enabled", .file, .flag(\.multipleAddressesEnabled), "`false`",
             "members may have several addresses"),
         .member(
-            "cnxTimeout", .property, .number(\.connectTimeoutMilliseconds, 1...int32, unit: "milliseconds"), "5000 ms",
+            "cnxTimeout", .property,
+            .number(\.consensus.connectTimeoutMilliseconds.asInt, 1...int32, unit: "milliseconds"), "5000 ms",
             "the connect timeout for each address of another server"),
         .member(
             "quorumCnxnTimeoutMs", .property, .optionalNumber(\.handshakeTimeoutMilliseconds, unit: "milliseconds"),
@@ -80,15 +84,16 @@ extension ConfigurationKey {
             "enable TCP keepalive between servers"),
         .member(
             "fastleader.minNotificationInterval", .property,
-            .number(\.minimumNotificationMilliseconds, 1...int32, unit: "milliseconds"), "200 ms",
+            .number(\.consensus.electionMinimumMilliseconds.asInt, 1...int32, unit: "milliseconds"), "200 ms",
             "initial backoff before a vote is sent again"),
         .member(
             "fastleader.maxNotificationInterval", .property,
-            .number(\.maximumNotificationMilliseconds, 1...int32, unit: "milliseconds"), "60000 ms",
+            .number(\.consensus.electionMaximumMilliseconds.asInt, 1...int32, unit: "milliseconds"), "60000 ms",
             "maximum backoff before a vote is sent again"),
         .member(
             "leader.maxTimeToWaitForEpoch", .property,
-            .number(\.epochWaitMilliseconds, -1...int32, unit: "milliseconds, -1 off"), "1000 ms",
+            .number(\.consensus.maximumWaitForEpochMilliseconds.asInt, -1...int32, unit: "milliseconds, -1 off"),
+            "1000 ms",
             "how long a new leader waits for voters that are still electing; -1 for `initLimit`, Apache's default"),
     ]
 
@@ -98,7 +103,7 @@ extension ConfigurationKey {
             "`initLimit`", "ticks in which a server tries to reach its leader"),
         .member(
             "leaderConnectDelayDuringRetryMs", .property,
-            .number(\.connectRetryMilliseconds, 0...int32, unit: "milliseconds"), "100 ms",
+            .number(\.consensus.connectRetryMilliseconds.asInt, 0...int32, unit: "milliseconds"), "100 ms",
             "the delay between attempts to connect to the leader"),
         .member(
             "commitLogCount", .property, .special(.committedLogCount), "500",
@@ -106,15 +111,26 @@ extension ConfigurationKey {
         .member(
             "snapshotSizeFactor", .property, .special(.snapshotSizeFactor), "0.33",
             "send logs if they are no larger than this share of a snapshot; 0 for always, below 0 for never"),
-        .member("forceSnapshotSync", .property, .flag(\.forcesSnapshots), "`false`", "always send a snapshot"),
         .member(
-            "leader.maxConcurrentSnapSyncs", .property, .number(\.concurrentSnapshots, 1...int32, unit: "observers"),
+            "forceSnapshotSync", .property, .flag(\.consensus.forceSnapshotSync), "`false`", "always send a snapshot"),
+        .member(
+            "leader.maxConcurrentSnapSyncs", .property,
+            .number(\.consensus.concurrentSnapshotLimit, 1...int32, unit: "observers"),
             "10", "observers that get a snapshot at the same time"),
         .member(
-            "leader.maxConcurrentDiffSyncs", .property, .number(\.concurrentDifferences, 1...int32, unit: "observers"),
+            "leader.maxConcurrentDiffSyncs", .property,
+            .number(\.consensus.concurrentDifferenceLimit, 1...int32, unit: "observers"),
             "100", "observers that get missing transactions at the same time"),
         .member(
             "jute.maxbuffer.extrasize", .property, .optionalNumber(\.extraPacketBytes, unit: "bytes"),
             "`jute.maxbuffer`", "bytes that a packet between servers may have beyond the largest request"),
     ]
+}
+
+extension Int64 {
+    /// Lets a numeric key, whose value is parsed as an `Int`, set an `Int64` property through a key path.
+    fileprivate var asInt: Int {
+        get { Int(self) }
+        set { self = Int64(newValue) }
+    }
 }

@@ -52,13 +52,13 @@ extension ConfigurationParser {
         case .refuseUnlisted: settings.security.refusesUnlisted = try reader.flag(setting)
         case .committedLogCount:
             if let count = try reader.raised(setting, to: 500, unit: "transactions") {
-                settings.committedLogCount = count
+                settings.consensus.commitLogCount = count
             }
         case .snapshotSizeFactor:
             guard let factor = Double(setting.value), factor.isFinite, factor <= 1 else {
                 return reader.warnOfDefault(setting, "must be a number up to 1")
             }
-            settings.snapshotSizeFactor = factor
+            settings.consensus.snapshotSizeFactor = factor
         }
     }
 
@@ -71,7 +71,7 @@ extension ConfigurationParser {
         guard settings.syncLimitTicks > 0 else {
             throw missing("syncLimit", "the ticks after which a silent server counts as dead, for example 5")
         }
-        guard settings.minimumNotificationMilliseconds <= settings.maximumNotificationMilliseconds else {
+        guard settings.consensus.electionMinimumMilliseconds <= settings.consensus.electionMaximumMilliseconds else {
             let line = max(
                 line(of: "fastleader.minNotificationInterval"), line(of: "fastleader.maxNotificationInterval"))
             let text = "fastleader.minNotificationInterval must not exceed fastleader.maxNotificationInterval"

@@ -64,8 +64,6 @@ package struct EnsembleSettings: Sendable {
     /// How many times, a second apart, the server tries to bind its own address while that is unresolvable or not
     /// local; 0 means forever. Key `electionPortBindRetry`, 30 (Apache: 3).
     package var addressTries = 30
-    /// How long connecting to another server may take. Key `cnxTimeout`, 5000.
-    package var connectTimeoutMilliseconds = Int(defaults.connectTimeoutMilliseconds)
     /// How long the handshake of an election connection may take; `nil` for ``syncLimitTicks``. Key
     /// `quorumCnxnTimeoutMs`.
     package var handshakeTimeoutMilliseconds: Int?
@@ -74,39 +72,14 @@ package struct EnsembleSettings: Sendable {
     /// Whether servers have several addresses. Key `multiAddress.enabled`, `false`.
     package var multipleAddressesEnabled = false
 
-    // MARK: Elections
+    // MARK: Consensus
 
-    /// After how long a leader that hangs is replaced; 0 for ``syncLimitTicks``. Key `conclave.leaderTimeout`, 800.
-    package var leaderTimeoutMilliseconds = Int(defaults.leaderTimeoutMilliseconds)
-    /// For how long a leader answers syncs without asking its followers; 0 for not at all. Key `conclave.leaseTime`,
-    /// 20.
-    package var leaseMilliseconds = Int(defaults.leaseMilliseconds)
-    /// The initial interval at which a vote is resent. Key `fastleader.minNotificationInterval`, 200.
-    package var minimumNotificationMilliseconds = Int(defaults.electionMinimumMilliseconds)
-    /// The longest interval at which a vote is resent. Key `fastleader.maxNotificationInterval`, 60,000.
-    package var maximumNotificationMilliseconds = Int(defaults.electionMaximumMilliseconds)
-    /// How long a new leader without a quorum tolerates voters that keep looking for a leader; -1 means
-    /// ``initLimitTicks``, which is Apache's default. Key `leader.maxTimeToWaitForEpoch`, 1000.
-    package var epochWaitMilliseconds = Int(defaults.maximumWaitForEpochMilliseconds)
+    /// The options that keys set directly: heartbeats, leases, election timing and catching up. Only
+    /// ``options(as:tickMilliseconds:maximumFrameBytes:)`` returns the complete set, with the id, the tick and limits.
+    package var consensus = defaults
     /// Whether empty servers bootstrap an ensemble only after hearing from every voter. `CONCLAVE_MY_ID=ordinal` sets
     /// it.
     var beginsWithAllVoters = false
-
-    // MARK: Catching up
-
-    /// The wait before a learner dials its leader again. Key `leaderConnectDelayDuringRetryMs`, 100.
-    package var connectRetryMilliseconds = Int(defaults.connectRetryMilliseconds)
-    /// Committed transactions kept in memory for learners, at least 500. Key `commitLogCount`, 500.
-    package var committedLogCount = defaults.commitLogCount
-    /// Logs are sent when they take no more than this share of a snapshot; 0 for always, below 0 for never. Key
-    /// `snapshotSizeFactor`, 0.33.
-    package var snapshotSizeFactor = defaults.snapshotSizeFactor
-    /// Whether learners always get a snapshot. Key `forceSnapshotSync`, `false`.
-    package var forcesSnapshots = defaults.forceSnapshotSync
-    /// Observers that may be sent a snapshot at one time. Key `leader.maxConcurrentSnapSyncs`, 10.
-    package var concurrentSnapshots = defaults.concurrentSnapshotLimit
-    /// Observers that may be sent missing transactions at one time. Key `leader.maxConcurrentDiffSyncs`, 100.
-    package var concurrentDifferences = defaults.concurrentDifferenceLimit
 
     // MARK: Origin
 
@@ -153,26 +126,15 @@ extension EnsembleSettings {
     /// - Parameter maximumFrameBytes: the longest frame of a client, which packets between servers must be able to
     ///   carry.
     package func options(as id: ServerID, tickMilliseconds: Int, maximumFrameBytes: Int) -> EnsembleOptions {
-        var options = EnsembleOptions(myID: id)
+        var options = consensus
+        options.myID = id
         options.tickMilliseconds = Int64(tickMilliseconds)
         options.initLimit = Int64(initLimitTicks)
         options.syncLimit = Int64(syncLimitTicks)
         options.connectToLeaderLimit = connectToLeaderLimitTicks.map { Int64($0) }
-        options.leaderTimeoutMilliseconds = Int64(leaderTimeoutMilliseconds)
-        options.leaseMilliseconds = Int64(leaseMilliseconds)
         options.reconfigEnabled = reconfigEnabled
         options.observerPort = observerPort
-        options.commitLogCount = committedLogCount
-        options.snapshotSizeFactor = snapshotSizeFactor
-        options.forceSnapshotSync = forcesSnapshots
-        options.concurrentSnapshotLimit = concurrentSnapshots
-        options.concurrentDifferenceLimit = concurrentDifferences
-        options.electionMinimumMilliseconds = Int64(minimumNotificationMilliseconds)
-        options.electionMaximumMilliseconds = Int64(maximumNotificationMilliseconds)
-        options.connectTimeoutMilliseconds = Int64(connectTimeoutMilliseconds)
         options.handshakeTimeoutMilliseconds = handshakeTimeoutMilliseconds.map { Int64($0) }
-        options.maximumWaitForEpochMilliseconds = Int64(epochWaitMilliseconds)
-        options.connectRetryMilliseconds = Int64(connectRetryMilliseconds)
         let sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: extraPacketBytes)
         options.maximumPacketBytes = sizes.packetBytes
         // A learner's queue must hold the largest transaction, with room for the transactions ahead of it.

@@ -81,7 +81,7 @@ final class ServerDriver {
         loop.beforeWaiting { [weak self] in self?.endTurn() }
         if let ensemble = configuration.ensemble {
             let peers = PeerNetwork(
-                loop: loop, connectTimeoutMilliseconds: Int64(ensemble.connectTimeoutMilliseconds),
+                loop: loop, connectTimeoutMilliseconds: ensemble.consensus.connectTimeoutMilliseconds,
                 keepsAlive: ensemble.keepsConnectionsAlive,
                 // Use the leader's queue limit for one learner, so that the largest transaction fits.
                 outputLimitBytes: replica.options.learnerQueueBytes, security: security.peers,
@@ -282,7 +282,7 @@ final class ServerDriver {
             guard let self else { return }
             timer = nil
             let moment = exactMoment
-            replica.weighProcessor(now: moment.now, ProcessStatistics.threadWaitMilliseconds)
+            replica.sampleProcessorWait(now: moment.now, ProcessStatistics.threadWaitMilliseconds)
             replica.handle(.tick, at: moment)
         }
         timer = (token, deadline)

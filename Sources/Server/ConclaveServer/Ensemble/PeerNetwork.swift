@@ -39,7 +39,7 @@ final class PeerNetwork {
     /// The incoming connections that may still be authenticating, oldest first.
     var unauthenticated: [PeerLink] = []
     /// Suppresses repeated warnings. The key combines the message and the peer's host.
-    private var complaints = PeerComplaints<String>()
+    private var complaints = PeerFaultLimiter<String>()
     /// An overall rate limit on warnings, because unauthenticated connections can come from any number of hosts.
     private var notes = LogRateLimiter()
     private var listeners: [Listener] = []

@@ -262,9 +262,9 @@ public final class LocalQuorum: Sendable {
         var settings = EnsembleSettings(configuration: ensemble, myID: member.id)
         settings.initLimitTicks = 100
         settings.syncLimitTicks = 20
-        settings.leaderTimeoutMilliseconds = 0
+        settings.consensus.leaderTimeoutMilliseconds = 0
         // A leader whose supporting voter has since died must give up quickly, so that the others can elect again.
-        settings.epochWaitMilliseconds = 500
+        settings.consensus.maximumWaitForEpochMilliseconds = 500
         modes.apply(to: &settings)
         configuration.ensemble = settings
         configure(&configuration)

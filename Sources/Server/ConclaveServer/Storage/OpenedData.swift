@@ -45,7 +45,7 @@ struct OpenedData {
         } catch {
             throw ZooKeeperError(.storageFailure, path: configuration.dataDirectory, message: "\(error)")
         }
-        let recentLimit = configuration.ensemble.map { $0.committedLogCount + 1 } ?? 0
+        let recentLimit = configuration.ensemble.map { $0.consensus.commitLogCount + 1 } ?? 0
         var loader = TreeLoader(options: treeOptions, keepingRecent: recentLimit)
         var store = Store(
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,

@@ -208,7 +208,7 @@ package struct ReplicaServer: SimulatedServer {
         endSessionEarly(world)
         if cluster.resizes { resize(&world) }
         let waited = world.processorWaitMilliseconds
-        if cluster.hasPhysics { replica?.weighProcessor(now: world.now) { waited } }
+        if cluster.hasPhysics { replica?.sampleProcessorWait(now: world.now) { waited } }
         replica?.handle(.tick, at: Self.moment(world, planted))
         work(&world)
     }

@@ -10,7 +10,7 @@ import ConclaveWire
 /// A session moves to a learner only after its earlier writes are committed. A learner matches transactions to writes
 /// by session and cxid, and clients such as kazoo restart their cxids on each connection, so an old write's result
 /// could be mistaken for a new one's. The replies for one session keep their order.
-struct SessionAnswers: Sendable {
+struct RevalidationReplies: Sendable {
     struct Entry: Sendable {
         let asked: Instant
         /// The learner that asked; `nil` for a client of the leader itself.

@@ -28,7 +28,7 @@ package struct AccessRefusal: Sendable {
 
 /// Rate-limits the logging of refusals for each port. Unauthenticated peers can cause any number, and must not flood
 /// the log.
-struct AccessLedger: Sendable {
+struct RefusalLogLimiter: Sendable {
     private struct Budget: Sendable {
         var second = LogRateLimiter()
         var minute = LogRateLimiter(100, perMilliseconds: 60_000)

@@ -2,7 +2,7 @@ import ConclaveCore
 
 /// Rate-limits the logging of a peer's recurring fault. The fault is logged once, again after a minute, and then at
 /// growing intervals of up to an hour.
-package struct PeerComplaints<Peer: Equatable & Sendable>: Sendable {
+package struct PeerFaultLimiter<Peer: Equatable & Sendable>: Sendable {
     private struct Entry: Sendable {
         let peer: Peer
         let reason: String

@@ -66,7 +66,7 @@ let logCases: [MicroCase] = [
             var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data")
             var target = CountingTarget()
             _ = try store.recover(into: &target)
-            store.letGo()
+            store.closeFiles()
             guard target.replayed == 1_024 else { throw MicroError("\(target.replayed) of 1,024 were replayed") }
         }
     },

@@ -1,13 +1,13 @@
 extension Limits {
     package static let clientRequest = Limit(
         "request that a client sends", request.value, .bytes, setting: "maximumFrameBytes",
-        beyond: "The call throws `badArguments` with both numbers, and nothing is sent.",
-        reason: "The servers' default. Where `jute.maxbuffer` is higher, this may be too.")
+        beyond: "The call throws `badArguments` with the size and the limit, and nothing is sent.",
+        reason: "The servers' default. It can be raised together with `jute.maxbuffer`.")
 
     package static let clientAnswer = Limit(
         "answer that a client takes", 1_073_741_824, .bytes, setting: "maximumAnswerBytes",
-        beyond: "The call throws `badArguments` with both numbers; the connection goes on.",
-        reason: "A list of 70 million short names. Bytes take memory when they arrive, not before.")
+        beyond: "The call throws `badArguments` with the size and the limit; the connection stays open.",
+        reason: "A list of 70 million short names. Memory is allocated only as bytes arrive.")
 
     package static let clientUnreadEvents = Limit(
         "unread events of a persistent watch", 67_108_864, .bytes, setting: "maximumUnreadEventBytes",

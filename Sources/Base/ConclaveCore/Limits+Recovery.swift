@@ -7,7 +7,7 @@ extension Limits {
 
     package static let damagedStretch = Limit(
         "corrupt range of a log", 4 << 20, .bytes, beyond: needsLeader,
-        reason: "The next whole entry is searched byte by byte.")
+        reason: "The search for the next intact entry goes byte by byte.")
 
     package static let damagedStretches = Limit(
         "corrupt ranges in one log", 100, .items, beyond: needsLeader,
@@ -35,7 +35,7 @@ extension Limits {
 
     package static let mirroredNode = Limit(
         "mirrored node, with its path and its readers", 1_040_000, .bytes,
-        beyond: "The mirror warns, and leaves it out with all below it.",
+        beyond: "The mirror warns, and skips the node and its subtree.",
         reason: "It has to fit into a request of the default size.")
 
     static let ofRecovery: [(title: String, limits: [Limit])] = [

@@ -1,7 +1,7 @@
 extension Limits {
     package static let handshakes = Limit(
         "TLS handshakes under way", 1_000, .connections,
-        beyond: "Others wait unread. A handshake that has taken two seconds is ended to make room.",
+        beyond: "Further connections wait. A handshake that has taken two seconds is ended to make room.",
         reason: "Each takes memory before the peer is authenticated.")
 
     package static let handshakeTime = Limit(
@@ -11,12 +11,12 @@ extension Limits {
 
     package static let kerberosLogins = Limit(
         "logins by Kerberos that wait", 1_000, .connections,
-        beyond: "The server closes the connection, and the client comes again.",
+        beyond: "The server closes the connection, and the client reconnects.",
         reason: "Each has a token of up to 64 KiB, and one thread verifies them.")
 
     package static let keyFile = Limit(
         "file with keys, certificates or passwords", 16_777_216, .bytes,
-        beyond: "The server or the client does not start; one that runs keeps what it has.",
+        beyond: "The server or the client does not start; a running process keeps the previous contents.",
         reason: "Room for long revocation lists. A wrong path must not cost all memory.")
 
     package static let auditBacklog = Limit(

@@ -38,15 +38,16 @@ package enum Limits {
 
     package static let request = Limit(
         "request", 1_048_575, .bytes, setting: "jute.maxbuffer",
-        beyond: "The server refuses the request with BadArguments and both numbers; the connection goes on.",
-        reason: "Apache's default. It limits what a server is sent, not what it answers.")
+        beyond:
+            "The server refuses the request with BadArguments and reports the size and the limit; the connection stays open.",
+        reason: "Apache's default. It limits requests, not replies.")
 
     /// This is separate from the request limit because Java's client restores its watches in chunks of 128 KiB of
     /// paths, and would not notice a rejection.
     package static let watchRestoration = Limit(
         "list of watches after a reconnection", 524_288, .bytes,
         beyond: "The server closes the connection.",
-        reason: "Clients bring their watches in pieces of 128 KiB, also where `jute.maxbuffer` is smaller.")
+        reason: "Clients resend their watches in batches of 128 KiB, even if `jute.maxbuffer` is smaller.")
 
     package static let passedOver = Limit(
         "oversized request that is refused and skipped", 268_435_456, .bytes,
@@ -62,7 +63,7 @@ package enum Limits {
     package static let identities = Limit(
         "identities of a connection together", 262_144, .bytes,
         beyond: "The server refuses the credential with AuthFailed and closes the connection.",
-        reason: "They travel with every write that a follower hands to its leader. This is room for 4,000.")
+        reason: "A follower sends them with every write that it forwards. This allows 4,000 identities.")
 
     package static let watchBytesPerConnection = Limit(
         "watches of a connection", 268_435_456, .bytes, setting: "conclave.maxWatchBytesPerConnection",
@@ -77,7 +78,7 @@ package enum Limits {
     package static let unreadBytes = Limit(
         "events that wait for a client that does not read", 67_108_864, .bytes,
         setting: "conclave.maxOutputBytesPerConnection",
-        beyond: "The server closes the connection; the client comes back and is told what it missed.",
+        beyond: "The server closes the connection; the client reconnects and is told what it missed.",
         reason: "Room for half a million events.")
 
     package static let multiRead = Limit(
@@ -101,20 +102,20 @@ package enum Limits {
     package static let transaction = Limit(
         "transaction", 2_097_150, .bytes, setting: "jute.maxbuffer.extrasize",
         beyond:
-            "The leader refuses the request that would become it with BadArguments, before anybody is sent anything.",
-        reason: "What an Apache server with the same settings reads: `jute.maxbuffer` and as much again.")
+            "The leader refuses the request with BadArguments before proposing it.",
+        reason: "The most that an Apache server with the same settings reads: twice `jute.maxbuffer`.")
 
     package static let packet = Limit(
         "packet from a learner", 67_108_864, .bytes,
         beyond: "The leader closes the learner's connection.",
-        reason: "A request, its identities and what is around them fit, also if the learner's limits are higher.")
+        reason: "A request, its identities and their framing fit, even if the learner's limits are higher.")
 
     // MARK: On the disk
 
     package static let entry = Limit(
         "transaction, path or value in a log or snapshot, or from a leader", 1_073_741_824, .bytes,
         beyond: "The server treats the file as corrupt, or looks for another leader.",
-        reason: "Whatever a server has ever taken it can read back, also after its limits were lowered.")
+        reason: "A server can read back everything that it ever accepted, even after its limits were lowered.")
 
     /// The server's limits, in the order in which the manual lists them.
     package static let ofServers: [(title: String, limits: [Limit])] = [

@@ -110,7 +110,7 @@ package struct BackupCopier<D: Disk> {
     /// can show this.
     private func refuseOtherHistory(behind end: Zxid) throws(StorageError) {
         guard let history, let theirs = source.history, history != theirs,
-            !RestoreOrder.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
+            !RestoreOptions.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
         else { return }
         throw differentHistoryError("its history is \(theirs), and that of the backup \(history)")
     }

@@ -29,7 +29,7 @@ struct Member: Sendable {
     var earlyLinks = EarlyLinks()
     var lineage = Lineage()
     private(set) var membership: Membership
-    private(set) var soundness = Soundness.whole
+    private(set) var soundness = DataIntegrity.whole
     var actions: [ReplicaAction] = []
 
     init(
@@ -309,7 +309,7 @@ struct Member: Sendable {
             elector.awaitHistory()
             let text =
                 "has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
-            actions.log(.warning, text + data.lastResort)
+            actions.log(.warning, text + data.acceptLossCommand)
         }
     }
 
@@ -321,7 +321,7 @@ struct Member: Sendable {
     }
 
     /// Records whether the data on disk are intact, which decides whether this server may vote.
-    mutating func setSoundness(_ soundness: Soundness) {
+    mutating func setSoundness(_ soundness: DataIntegrity) {
         self.soundness = soundness
         elector.memory =
             switch soundness {

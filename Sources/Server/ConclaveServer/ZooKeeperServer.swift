@@ -26,11 +26,11 @@ public final class ZooKeeperServer: Sendable {
 
     let loop: EventLoop
     let driver: LoopConfined<ServerDriver>
-    let ending: Ending
+    let ending: Termination
     let gate: FaultGate
     private let worker: StorageWorker
     private let temporary: TemporaryDirectory?
-    private let roles: RoleBoard
+    private let roles: RolePublisher
     private let log: ServerLog
 
     /// Starts a server; returns when it serves clients.

@@ -40,7 +40,7 @@ extension Store {
     /// detected.
     ///
     /// Call this before the first read for a learner. It scans the logs without verifying each entry.
-    package mutating func isHistoryWhole(behind zxid: Zxid) throws(StorageError) -> Bool {
+    package mutating func isHistoryComplete(behind zxid: Zxid) throws(StorageError) -> Bool {
         try begin(in: .open)
         do throws(StorageError) {
             let files = try directory.logFiles(&volume)

@@ -94,7 +94,7 @@ extension Store {
     /// - Parameter keeping: the part of the old history to preserve in `conclave.replaced`. Transactions later than the
     ///   snapshot are always preserved.
     package mutating func installSnapshot(
-        digest: (zxid: Zxid, digest: TreeDigest)?, keeping: Keeping? = nil
+        digest: (zxid: Zxid, digest: TreeDigest)?, keeping: PreservedHistory? = nil
     ) throws(StorageError) {
         try begin(in: .open)
         do throws(StorageError) {

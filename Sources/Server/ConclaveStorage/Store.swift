@@ -108,7 +108,7 @@ package struct Store<D: Disk> {
 
     /// Closes the files cleanly, so that the next start finds no torn write. The store can be recovered again.
     package mutating func close() throws(StorageError) {
-        if case .damaged = state { return letGo() }
+        if case .damaged = state { return closeFiles() }
         try begin(in: .open)
         do throws(StorageError) {
             try log.roll(&volume)
@@ -125,11 +125,11 @@ package struct Store<D: Disk> {
     }
 
     /// Closes every file without writing or cleaning up anything, as if the process had exited.
-    package mutating func letGo() {
-        log.letGo(&volume)
+    package mutating func closeFiles() {
+        log.closeFiles(&volume)
         mark?.close(&volume)
-        snapshot?.letGo(&volume)
-        check?.letGo(&volume)
+        snapshot?.closeFiles(&volume)
+        check?.closeFiles(&volume)
         (mark, snapshot, check) = (nil, nil, nil)
         state = .closed
     }

@@ -92,7 +92,7 @@ struct ChangingAccessTests {
                     to: server.connectString, options: .init(credentials: [.sasl(user: "bob", password: password)]))
             }
             func write(_ text: String) async throws -> [Bool] {
-                let count = { (events: [ServerEvent]) in events.count { $0.message.contains("logins go") } }
+                let count = { (events: [ServerEvent]) in events.count { $0.message.contains("logins use") } }
                 let before = count(heard.values)
                 try folder.write("users", text)
                 await heard.until { count($0) > before }

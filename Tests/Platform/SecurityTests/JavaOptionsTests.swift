@@ -35,13 +35,16 @@ struct JavaOptionsTests {
     @Test(
         "What does not count is named with what is open, and the file stays usable",
         arguments: [
-            ("audit.enable=false", "-Dzookeeper.audit.enable=true", "audit.enable in line 4 of the file counts"),
+            (
+                "audit.enable=false", "-Dzookeeper.audit.enable=true",
+                "audit.enable in line 4 of the file takes precedence"
+            ),
             ("", "-Dzookeeper.sslQuorum=true", "only in the file; without it servers talk to each other without TLS"),
             ("", "-Dzookeeper.audit.enable=no", "counts as false"),
-            ("", "-Dzookeeper.snapCount=many", "the default counts"),
-            ("", "-Dzookeeper.tickTime=1", "tickTime counts only in the file"),
+            ("", "-Dzookeeper.snapCount=many", "the default is used"),
+            ("", "-Dzookeeper.tickTime=1", "tickTime works only in the file"),
             ("", "-Dzookeeper.log.dir=/l", "SERVER_JVMFLAGS: unknown key zookeeper.log.dir"),
-            ("", "-Dzookeeper.skipACL=yes", "skipACL counts only in the file"),
+            ("", "-Dzookeeper.skipACL=yes", "skipACL works only in the file"),
             ("", "-Djavax.net.ssl.trustStorePassword=hush", "there is no Java"),
             ("enforce.auth.enabled=yes", "", "without it clients get in without authentication"),
             ("enforce.auth.enable=true", "", "without it clients get in without authentication; did you mean"),
@@ -106,7 +109,7 @@ struct JavaOptionsTests {
         let (configuration, warnings) = try load(
             "conclave.loginFile=" + login, "-Djava.security.auth.login.config=/other")
         #expect(configuration.security.loginFile == login)
-        #expect(warnings.contains { $0.contains("SERVER_JVMFLAGS has no effect: conclave.loginFile counts") })
+        #expect(warnings.contains { $0.contains("SERVER_JVMFLAGS has no effect: conclave.loginFile takes precedence") })
     }
 
     @Test("One that cannot be used takes no other with it")

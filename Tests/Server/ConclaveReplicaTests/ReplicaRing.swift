@@ -208,7 +208,7 @@ struct ReplicaRing {
         waitingOrders[id] = nil
         slowReports.removeAll { $0.index == index }
         let old = nodes[index]
-        disks[index].store.letGo()
+        disks[index].store.closeFiles()
         try change(&disks[index].store.disk)
         var storage = StorageOptions()
         storage.seed = UInt64(now.milliseconds + id.rawValue)

@@ -250,7 +250,10 @@ struct ConfigurationTests {
         // Apache's server does not look at the list if the file myid is missing.
         let other = try parse(base + "server.1=h:1:2;2182")
         #expect(other.configuration.clientPort == 2181 && other.configuration.clientAddress == "127.0.0.1")
-        #expect(other.warnings.map { $0.contains("contradicts clientPort=2181 in line 2, which counts") } == [true])
+        #expect(
+            other.warnings.map { $0.contains("contradicts clientPort=2181 in line 2, which takes precedence") } == [
+                true
+            ])
         let named = try parse(base + "clientPortAddress=a\nserver.1=h:1:2;b:2181")
         #expect(named.configuration.clientAddress == "a")
         #expect(named.warnings.map { $0.contains("contradicts clientPortAddress=a") } == [true])

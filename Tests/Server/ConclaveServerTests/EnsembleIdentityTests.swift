@@ -76,7 +76,9 @@ struct EnsembleIdentityTests {
     func roles() throws {
         var observer = try configuration("clientPort=1\nclientPortAddress=::\npeerType=participant")
         let warnings = try observer.identify(as: ServerID(rawValue: 2))
-        #expect(warnings == ["zoo.cfg:11: peerType=participant, but server.2 is listed as observer, which counts"])
+        #expect(
+            warnings == ["zoo.cfg:11: peerType=participant, but server.2 is listed as observer, which takes precedence"]
+        )
         #expect(observer.ensemble?.me?.role == .observer)
     }
 

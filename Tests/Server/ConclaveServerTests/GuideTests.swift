@@ -92,7 +92,7 @@ struct GuideTests {
             #expect(configuration.snapshotEvery == defaults.snapshotEvery)
             #expect(configuration.maximumBatchSize == defaults.maximumBatchSize)
             #expect(configuration.maximumFrameBytes == defaults.maximumFrameBytes)
-            #expect(warnings.count == 3 && warnings.allSatisfy { $0.contains("the default counts") }, "\(warnings)")
+            #expect(warnings.count == 3 && warnings.allSatisfy { $0.contains("the default is used") }, "\(warnings)")
         }
         let yes = try parse("digest.enabled=yes")
         #expect(

@@ -16,7 +16,7 @@ import Testing
         var options = History.options
         options.seed = seed
         var (store, target) = (History.store(disk, options: options, logs: logs), ModelTarget())
-        let found = try store.recoverAlone(into: &target)
+        let found = try store.recoverStandalone(into: &target)
         _ = try store.append(History.batch(store.lastZxid.rawValue + 1...store.lastZxid.rawValue + 1))
         try store.close()
         disk = store.disk.afterCleanEnd()

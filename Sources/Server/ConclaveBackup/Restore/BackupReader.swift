@@ -39,16 +39,16 @@ package struct BackupReader<D: Disk> {
     /// Cost: reads the backup from the restore point to its end, to find the sequence numbers and ids that were issued
     /// later.
     /// - Throws: `.gap` if the backup does not contain the restore point, or does not know that it is committed.
-    package mutating func restore(_ order: RestoreOrder) throws(StorageError) -> (TreeSnapshot, RestoreReport) {
+    package mutating func restore(_ order: RestoreOptions) throws(StorageError) -> (TreeSnapshot, RestoreReport) {
         let (index, state) = try find(order)
         var report = RestoreReport()
         (report.moment, report.digest) = (state.zxid, state.tree.digest)
         report.timeMilliseconds = state.last?.timeMilliseconds ?? catalog.parts[index].sinceMilliseconds
         report.record = try folder.record()
         let known = max(order.above, catalog.parts.last?.end ?? .zero)
-        report.record.epoch = max(report.record.epoch, Int64(known.epoch)) + RestoreOrder.epochMargin
+        report.record.epoch = max(report.record.epoch, Int64(known.epoch)) + RestoreOptions.epochMargin
         report.record.margin += order.margin
-        guard report.record.epoch < Int64(Int32.max) - RestoreOrder.epochMargin else {
+        guard report.record.epoch < Int64(Int32.max) - RestoreOptions.epochMargin else {
             throw StorageError(.epochs, file: folder.path, "there are too few epochs left above \(known)")
         }
         // Use counter 1, because a leader treats counter 0 as the unchanged final state of the previous epoch.
@@ -60,7 +60,7 @@ package struct BackupReader<D: Disk> {
         return rewriter.finish()
     }
 
-    private mutating func find(_ order: RestoreOrder) throws(StorageError) -> (part: Int, ReplayedState) {
+    private mutating func find(_ order: RestoreOptions) throws(StorageError) -> (part: Int, ReplayedState) {
         let path = folder.path
         func lacks(_ reason: String) -> StorageError { StorageError(.gap, file: path, reason) }
         var (zxid, time): (Zxid?, Int64) = (nil, .max)
@@ -90,7 +90,7 @@ package struct BackupReader<D: Disk> {
     }
 
     private mutating func numbers(
-        from moment: ReplayedState, in index: Int, _ order: RestoreOrder, _ report: inout RestoreReport
+        from moment: ReplayedState, in index: Int, _ order: RestoreOptions, _ report: inout RestoreReport
     ) throws(StorageError) -> HighWaterMarks {
         var numbers = HighWaterMarks(at: moment.tree)
         var state = moment

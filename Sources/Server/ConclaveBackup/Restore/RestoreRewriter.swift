@@ -36,7 +36,7 @@ struct RestoreRewriter {
             }
             guard add(path, isCounter: true, numbers), let node = tree.find(path) else { continue }
             var writer = ByteWriter()
-            writer.writeInt64(highest + margin * RestoreOrder.blockFactor)
+            writer.writeInt64(highest + margin * RestoreOptions.blockFactor)
             apply(.setData(path: path, data: writer.bytes, version: tree.stat(of: node).version &+ 1))
             report.raisedCounters.append(path)
         }

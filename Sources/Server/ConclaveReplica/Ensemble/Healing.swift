@@ -24,7 +24,7 @@ struct Healing: Sendable {
     private static let longestGapMilliseconds: Int64 = 16_000
 
     /// The shell command with which the operator accepts the loss of data.
-    private var lastResort: String
+    private var acceptLossCommand: String
     /// The corrupt ranges of the log that peers may be able to fill. The list is emptied after one repair attempt.
     private var holes: [LogHole] = []
     private var entries: [Zxid: [UInt8]] = [:]
@@ -32,7 +32,7 @@ struct Healing: Sendable {
     private var questionGap = firstGapMilliseconds
     private var nextAlert = Instant.distantFuture
 
-    init(lastResort: String = "") { self.lastResort = lastResort }
+    init(acceptLossCommand: String = "") { self.acceptLossCommand = acceptLossCommand }
 
     var nextDeadline: Instant { min(nextQuestion, nextAlert) }
     private var missing: [Zxid] { holes.flatMap(\.zxids).filter { entries[$0] == nil } }
@@ -41,7 +41,7 @@ struct Healing: Sendable {
 
     /// Starts healing if recovery has found the data missing, corrupt or copied from another server.
     mutating func assess(_ data: MemberData, _ member: inout Member) {
-        lastResort = data.lastResort
+        acceptLossCommand = data.acceptLossCommand
         become(data.soundness, &member)
         switch data.soundness {
         case .whole, .empty: break
@@ -138,7 +138,7 @@ struct Healing: Sendable {
         begin(member.options, member.soundness, now: member.now)
     }
 
-    private mutating func become(_ soundness: Soundness, _ member: inout Member) {
+    private mutating func become(_ soundness: DataIntegrity, _ member: inout Member) {
         (holes, entries, nextQuestion) = ([], [:], .distantFuture)
         member.setSoundness(soundness)
     }
@@ -147,7 +147,7 @@ struct Healing: Sendable {
 
     /// Schedules the first repair request and the alert. The alert is due after the election's longest wait for a voter
     /// that is down.
-    mutating func begin(_ options: EnsembleOptions, _ soundness: Soundness, now: Instant) {
+    mutating func begin(_ options: EnsembleOptions, _ soundness: DataIntegrity, now: Instant) {
         postponeAlert(options, now: now)
         guard case .damaged(_, let holes) = soundness, !holes.isEmpty else { return }
         (self.holes, nextQuestion) = (holes, now.advanced(byMilliseconds: questionGap))
@@ -166,7 +166,7 @@ struct Healing: Sendable {
             return .alert(
                 "cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
                     + "gone too, acknowledged writes may be lost. To go on without those, stop the server, run this and start it: "
-                    + lastResort)
+                    + acceptLossCommand)
         }
         guard now >= nextQuestion else { return nil }
         nextQuestion = now.advanced(byMilliseconds: questionGap)

@@ -41,7 +41,7 @@ struct Lineage: Sendable {
         record = found ?? HistoryRecord(.unnamed, wasAlone ? .alone : .ensemble)
         switch data.soundness {
         case .empty, .blank: (record, committed) = (HistoryRecord(.unnamed, .ensemble, met: record.met), .zero)
-        case .fetching, .damaged: record.company = .ensemble
+        case .fetching, .damaged: record.deployment = .ensemble
         case .whole, .borrowed: break
         }
         let isRecorded = found == stored.record && found != nil && data.soundness == .whole
@@ -52,7 +52,8 @@ struct Lineage: Sendable {
     // MARK: The record
 
     var greeting: HistoryGreeting {
-        var greeting = HistoryGreeting(id: claim.settledID, hadOneVoter: record.company != .ensemble, met: record.met)
+        var greeting = HistoryGreeting(
+            id: claim.settledID, hadOneVoter: record.deployment != .ensemble, met: record.met)
         greeting.ancestors = record.ancestors
         return greeting
     }
@@ -90,7 +91,7 @@ struct Lineage: Sendable {
 
     /// - Parameter epoch: the epoch in which this server is the only voter; `nil` if there are other voters.
     mutating func votes(aloneIn epoch: Int64?) {
-        (record.company, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
+        (record.deployment, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
     }
 
     /// Gives the history a new random id, which separates it from all other copies.
@@ -100,7 +101,7 @@ struct Lineage: Sendable {
 
     func own(digest: Int64?) -> LocalHistory {
         LocalHistory(
-            claim, trail: record.trail, committed: committed, wasAlone: record.company == .alone, digest: digest,
+            claim, trail: record.trail, committed: committed, wasAlone: record.deployment == .alone, digest: digest,
             isTreeCorrupt: isTreeCorrupt)
     }
 
@@ -180,7 +181,7 @@ struct Lineage: Sendable {
     }
 
     /// The data that storage must preserve when it installs the leader's snapshot.
-    var keeping: Keeping? {
+    var keeping: PreservedHistory? {
         switch divergence {
         case .tail(let zxid): .tail(behind: zxid)
         case .everything: .everything

@@ -110,7 +110,7 @@ struct Snapshotter: Sendable {
 
     /// Goes on with the snapshot that is being made; `nil` if that has to wait.
     mutating func advance(
-        _ tree: inout DataTree, _ log: ReplicatedLog, keeping: Keeping?, _ storage: inout StorageScheduler,
+        _ tree: inout DataTree, _ log: ReplicatedLog, keeping: PreservedHistory?, _ storage: inout StorageScheduler,
         _ actions: inout [ReplicaAction]
     ) -> Progress? {
         guard job?.isStorageBusy == false, let job else { return nil }

@@ -115,7 +115,7 @@ package struct StoragePerformer<D: Disk> {
             guard let sizes = try store.historySizes(behind: question.after),
                 ensemble.allowsHistorySync(
                     logBytes: sizes.logBytes, snapshotBytes: max(sizes.snapshotBytes, Int64(question.treeBytes))),
-                try store.isHistoryWhole(behind: question.after)
+                try store.isHistoryComplete(behind: question.after)
             else { return nil }
         }
         return try store.history(after: question.after, through: question.through, limitBytes: rules.historyBytes)

@@ -66,7 +66,7 @@ package enum SnapshotStep: Sendable {
     case seal(digest: (zxid: Zxid, digest: TreeDigest)?, logged: Zxid)
     case check
     /// Finish the file and replace the history on disk with it.
-    case install(digest: (zxid: Zxid, digest: TreeDigest)?, keeping: Keeping?)
+    case install(digest: (zxid: Zxid, digest: TreeDigest)?, keeping: PreservedHistory?)
     /// Discard the unfinished snapshot.
     case abandon
 }

@@ -281,7 +281,7 @@ extension ConfigurationParser {
         guard !hasOtherPort, !hasOtherAddress || !server.namesClientHost else {
             let place = hasOtherPort ? "clientPort=\(configuration.clientPort)" : "clientPortAddress=\(address)"
             let text =
-                "the address for clients contradicts \(place) in \(reader.mention(hasOtherPort ? portLine : addressLine)), which counts"
+                "the address for clients contradicts \(place) in \(reader.mention(hasOtherPort ? portLine : addressLine)), which takes precedence"
             return reader.warn(server.entry.line, "server.\(server.member.id): \(text)")
         }
         configuration.clientPort = port

@@ -71,7 +71,7 @@ struct JavaOptions: Sendable {
         if parser.configuration.security.loginFile == nil {
             parser.configuration.security.loginFile = serversLoginFile.map(path)
         } else if serversLoginFile != nil {
-            let text = "-D\(Self.loginFile) in \(Self.variables[0]) has no effect: conclave.loginFile counts"
+            let text = "-D\(Self.loginFile) in \(Self.variables[0]) has no effect: conclave.loginFile takes precedence"
             parser.reader.warn(parser.line(of: "conclave.loginFile"), text)
         }
         var entries: [Properties.Entry] = []
@@ -149,7 +149,7 @@ struct JavaOptions: Sendable {
             protectingFlags.contains(name) || isSecuritySwitch(key) ? offValues : protectingFileKeys[name]
         guard let harmless, !harmless.contains(value) else { return nil }
         let consequence = ConfigurationKey.consequence(without: name)
-        if key.reading == .file { return "counts only in the file, as \(name)\(consequence)" }
+        if key.reading == .file { return "works only in the file, as \(name)\(consequence)" }
         return value == "true" ? nil : "must be true or false, without quotes\(consequence)"
     }
 
@@ -171,7 +171,7 @@ struct JavaOptions: Sendable {
 
     private func obstacle(to option: Option, _ parser: ConfigurationParser) -> String? {
         if option.name == Self.loginFile {
-            return parser.line(of: "conclave.loginFile") > 0 ? "conclave.loginFile counts" : nil
+            return parser.line(of: "conclave.loginFile") > 0 ? "conclave.loginFile takes precedence" : nil
         }
         if Self.ofJava.contains(where: option.name.hasPrefix) {
             return "there is no Java; TLS is configured by the keys ssl.…, and Kerberos by KRB5_CONFIG"
@@ -179,13 +179,13 @@ struct JavaOptions: Sendable {
         guard Self.isZooKeepers(option.name) else { return nil }
         let name = String(option.name.trimmingPrefix(ConfigurationKey.prefix))
         if let variable = parser.reader.origins[parser.line(of: name)] { return "\(variable) takes precedence" }
-        if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file counts" }
+        if parser.line(of: name) > 0 { return "\(name) in line \(parser.line(of: name)) of the file takes precedence" }
         // The parser will warn about an unknown key when it receives the entry.
         guard let key = ConfigurationKey.find(option.name) else { return nil }
         // Keys such as `skipACL` disable a safeguard. They stay ignored as options, so that an upgrade cannot weaken a
         // server.
-        if case .word = key.effect { return "\(name) counts only in the file" }
+        if case .word = key.effect { return "\(name) works only in the file" }
         guard key.reading == .file else { return nil }
-        return "\(name) counts only in the file\(ConfigurationKey.consequence(without: name))"
+        return "\(name) works only in the file\(ConfigurationKey.consequence(without: name))"
     }
 }

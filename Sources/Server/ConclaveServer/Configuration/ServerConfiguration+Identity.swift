@@ -22,7 +22,7 @@ extension ServerConfiguration {
         var warnings: [String] = []
         if let expected = settings.expectedRole, expected != member.role {
             let text = "peerType=\(expected.rawValue), but server.\(id) is listed as \(member.role.rawValue)"
-            warnings.append("\(settings.place(of: "peerType"))\(text), which counts")
+            warnings.append("\(settings.place(of: "peerType"))\(text), which takes precedence")
         }
         try takeClientAddress(of: member, &settings, &warnings)
         ensemble = settings

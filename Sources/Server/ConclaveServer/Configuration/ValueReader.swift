@@ -83,7 +83,7 @@ struct ValueReader {
     mutating func warnOfDefault(_ setting: Setting, _ rule: String) {
         let isWrapped = setting.entry.bareValue != setting.value
         let hint = isWrapped ? ", without quotes and without a trailing comment" : ""
-        warn(setting.line, "\(setting.name)=\(setting.value) has no effect, the default counts: it \(rule)\(hint)")
+        warn(setting.line, "\(setting.name)=\(setting.value) has no effect, the default is used: it \(rule)\(hint)")
     }
 
     /// Parses a number, and raises it to `minimum` with a warning if it is lower.

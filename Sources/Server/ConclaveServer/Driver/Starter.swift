@@ -15,13 +15,13 @@ enum Starter {
         let loop: EventLoop
         let driver: LoopConfined<ServerDriver>
         let worker: StorageWorker
-        let ending: Ending
+        let ending: Termination
         let port: Int
         let securePort: Int?
         /// The effective configuration, after the server's id was read from the `myid` file.
         let configuration: ServerConfiguration
         let warnings: [String]
-        let roles: RoleBoard
+        let roles: RolePublisher
         let gate: FaultGate
     }
 
@@ -86,7 +86,7 @@ enum Starter {
         var isStarted = false
         defer { if !isStarted { audit?.finish() } }
         let loop = try EventLoop(name: "conclave-loop")
-        let (ending, roles, gate) = (Ending(), RoleBoard(onChange: seams.onRole), FaultGate())
+        let (ending, roles, gate) = (Termination(), RolePublisher(onChange: seams.onRole), FaultGate())
         let locks = HeldLocks(data.locks)
         let ended: @Sendable (ZooKeeperError?) -> Void = { [log] error in
             log.finish()

@@ -111,11 +111,11 @@ final class SecurityWatch {
         switch change {
         case .none: break
         case .unsettled: return watch(passwords, after: Self.settlingMilliseconds)
-        case .failed(let reason): log.record(ServerEvent(.warning, "logins go on with the old users: \(reason)"))
+        case .failed(let reason): log.record(ServerEvent(.warning, "logins use the old users: \(reason)"))
         case .reloaded(let new):
             handlers.newPasswords(new)
             for warning in new.warnings { log.record(ServerEvent(.warning, warning)) }
-            log.record(ServerEvent(.info, "new logins go by the changed users"))
+            log.record(ServerEvent(.info, "new logins use the changed users"))
         }
         watch(passwords, after: intervalMilliseconds)
     }

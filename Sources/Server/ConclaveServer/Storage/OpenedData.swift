@@ -69,7 +69,7 @@ struct OpenedData {
                     if !wasAgreedOn(ensemble.configuration, loader.tree) { try store.checkMayVoteAlone(with: found) }
                 }
             } else {
-                found = try store.recoverAlone(into: &loader)
+                found = try store.recoverStandalone(into: &loader)
             }
             try refuse(loader.problems)
             warnings += found.recovered.warnings + loader.problems.map(\.description)
@@ -129,7 +129,7 @@ struct OpenedData {
     /// Otherwise servers that were each tried out alone would have conflicting histories and could not form an
     /// ensemble.
     private static func isUnusedStandalone(_ found: MemberData, _ tree: DataTree) -> Bool {
-        let wasAlone = found.lineage.record.map { $0.company == .alone } ?? (tree.lastProcessed > .zero)
+        let wasAlone = found.lineage.record.map { $0.deployment == .alone } ?? (tree.lastProcessed > .zero)
         guard wasAlone, found.soundness == .whole, found.epochs.current == 0, tree.lastProcessed.epoch == 0 else {
             return false
         }
@@ -143,7 +143,7 @@ struct OpenedData {
         guard case .damaged(let error, _) = found.soundness else { return }
         throw StorageError(
             error.code, file: error.file, offset: error.offset, error.finding,
-            advice: "Restore a backup; or, to continue without the lost data, run: " + found.lastResort)
+            advice: "Restore a backup; or, to continue without the lost data, run: " + found.acceptLossCommand)
     }
 
     /// Throws for load problems that would lose data if the server continued.

@@ -100,7 +100,7 @@ final class StorageWorker: Sendable {
                     if isLast { return .stopped }
                 }
             }
-            performer.store.letGo()
+            performer.store.closeFiles()
             return .stopped
         } catch {
             return .failed(error)

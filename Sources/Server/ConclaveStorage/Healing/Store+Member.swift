@@ -41,7 +41,7 @@ extension Store {
                 if !data.needsHistory { try volume.remove(mark) }
             }
             data.lineage = try StoredLineage(in: directory, seed: options.seed, &volume)
-            data.lastResort = data.lineage.command(.acceptLoss)
+            data.acceptLossCommand = data.lineage.command(.acceptLoss)
             return data
         } catch { throw fail(error) }
     }
@@ -57,7 +57,7 @@ extension Store {
         } catch {
             guard error.isDamage else { throw error }
             if let unreadable { throw unreadable }
-            letGo()
+            closeFiles()
             (target, data, state, verified) = (untouched, MemberData(), .damaged(server: server), [])
             data.soundness = .damaged(error, holes: try findHoles())
             return data

@@ -10,7 +10,7 @@ extension Store {
         if found.soundness.isDamaged { try truncateBeforeDamage() }
         try endHealing()
         if found.recovered.isBlank {
-            letGo()
+            closeFiles()
             if try directory.snapshotFiles(&volume).isEmpty { try publishEmptySnapshot() }
             data = try examine(server, into: &target)
             if case .damaged(let error, _) = data.soundness { throw error }

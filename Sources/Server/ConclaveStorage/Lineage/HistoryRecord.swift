@@ -9,7 +9,7 @@ import ConclaveWire
 ///  8  int      version, 1
 /// 12  long     id, 0 for none
 /// 20  int      the epoch in which the id was proposed, 0 if the id is final
-/// 24  byte     company
+/// 24  byte     deployment
 /// 25  int      the newest epoch without other voters, 0 for an ensemble
 /// 29  int      the number of known servers, -1 if unknown; then a long id for each
 ///     trail    see ``EpochTrail``
@@ -19,7 +19,7 @@ import ConclaveWire
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
     /// The kind of deployment that acknowledged the newest transactions.
-    package enum Company: UInt8, Sendable {
+    package enum Deployment: UInt8, Sendable {
         case ensemble
         /// This server acknowledged them alone, as the only voter of an ensemble or after a restore.
         case onlyVoter
@@ -30,7 +30,7 @@ package struct HistoryRecord: Equatable, Sendable {
     private static let magic: Int64 = 0x434E_434C_4849_5354
 
     package var claim: HistoryClaim
-    package var company: Company
+    package var deployment: Deployment
     /// The newest epoch in which this server ran without other voters.
     package var epoch: Int64
     /// The servers that are known to have shared this history; see ``HistoryGreeting/met``.
@@ -41,9 +41,9 @@ package struct HistoryRecord: Equatable, Sendable {
     /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
     package var successor: HistoryID?
 
-    package init(_ claim: HistoryClaim, _ company: Company, epoch: Int64 = 0, met: [ServerID]? = []) {
+    package init(_ claim: HistoryClaim, _ deployment: Deployment, epoch: Int64 = 0, met: [ServerID]? = []) {
         self.claim = claim
-        self.company = company
+        self.deployment = deployment
         self.epoch = epoch
         self.met = met
     }
@@ -51,10 +51,10 @@ package struct HistoryRecord: Equatable, Sendable {
     /// Returns the part of the record that is still valid when the `currentEpoch` file holds `current`. The record can
     /// be stale if a release that does not maintain it has run on the files, or if other files were copied over them.
     package func asFound(inEpoch current: Int64) -> HistoryRecord? {
-        guard company != .ensemble, current > epoch else { return self }
+        guard deployment != .ensemble, current > epoch else { return self }
         var found = self
-        (found.company, found.epoch, found.trail) = (.ensemble, 0, EpochTrail())
-        return company == .alone ? nil : found
+        (found.deployment, found.epoch, found.trail) = (.ensemble, 0, EpochTrail())
+        return deployment == .alone ? nil : found
     }
 
     /// Returns `nil` if the file is missing or corrupt. The server then learns the history id again from a leader.
@@ -64,9 +64,9 @@ package struct HistoryRecord: Equatable, Sendable {
         }
         do {
             let claim = try HistoryClaim(from: &reader)
-            guard let company = Company(rawValue: try reader.readByte()) else { return nil }
+            guard let deployment = Deployment(rawValue: try reader.readByte()) else { return nil }
             let epoch = Int64(try reader.readInt32())
-            var record = HistoryRecord(claim, company, epoch: epoch, met: try HistoryGreeting.readServers(&reader))
+            var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistoryGreeting.readServers(&reader))
             record.trail = try EpochTrail(from: &reader)
             guard reader.remaining > 0 else { return record }
             record.successor = HistoryID(rawValue: try reader.readInt64())
@@ -86,7 +86,7 @@ package struct HistoryRecord: Equatable, Sendable {
     var bytes: [UInt8] {
         sealed(magic: Self.magic) { writer in
             claim.encode(into: &writer)
-            writer.writeByte(company.rawValue)
+            writer.writeByte(deployment.rawValue)
             writer.writeInt32(Int32(clamping: epoch))
             HistoryGreeting.write(met, into: &writer)
             trail.encode(into: &writer)

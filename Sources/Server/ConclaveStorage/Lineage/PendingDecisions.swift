@@ -79,7 +79,7 @@ package struct PendingDecisions<D: Disk> {
     private mutating func beginSuccessor(seed: UInt64) throws(StorageError) -> [String] {
         let epochText = try volume.readSmallFile(directory.snapshotPath(FileName.currentEpoch)) ?? []
         let epoch = Int64(String(decoding: epochText, as: UTF8.self).filter { !$0.isWhitespace }) ?? 0
-        guard let parent = try history()?.asFound(inEpoch: epoch), parent.company == .ensemble else { return [] }
+        guard let parent = try history()?.asFound(inEpoch: epoch), parent.deployment == .ensemble else { return [] }
         var random = SeededRandom(seed: seed)
         let id = HistoryID(random: random.next())
         var record = HistoryRecord(.settled(id), .alone, epoch: epoch)

@@ -32,7 +32,7 @@ extension Store {
     ///
     /// - Throws: recovery errors, and also if the files belong to a member of an ensemble with several voters, or if
     ///   the log folder of the previous run is missing.
-    package mutating func recoverAlone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
+    package mutating func recoverStandalone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
         try begin(in: .closed)
         do throws(StorageError) {
             try directory.prepare(&volume)
@@ -41,7 +41,7 @@ extension Store {
             let found = data.lineage.record
             let hasLost = try loadAlone(&data, into: &target)
             var random = SeededRandom(seed: data.lineage.seed)
-            let kept = found?.company == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
+            let kept = found?.deployment == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
             let epoch = max(Int64(max(lastZxid, .zero).epoch), (try? readEpoch(FileName.currentEpoch)) ?? 0)
             var record = HistoryRecord(
                 .settled(kept ?? HistoryID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
@@ -80,12 +80,12 @@ extension Store {
     }
 
     private mutating func checkMayRunStandalone(on record: HistoryRecord) throws(StorageError) {
-        if record.company == .ensemble, try volume.exists(directory.snapshotPath(FileName.currentEpoch)),
+        if record.deployment == .ensemble, try volume.exists(directory.snapshotPath(FileName.currentEpoch)),
             (try? readEpoch(FileName.currentEpoch)) != 0
         {
             throw missingVotersError
         }
-        if record.company == .alone, try !volume.exists(directory.confirmedPath),
+        if record.deployment == .alone, try !volume.exists(directory.confirmedPath),
             try directory.logFiles(&volume).isEmpty
         {
             throw StorageError(
@@ -100,7 +100,8 @@ extension Store {
     /// operator's configuration lists no other voter.
     package func checkMayVoteAlone(with data: MemberData) throws(StorageError) {
         // A server that was restored from a backup has an empty `met` list and may vote alone.
-        guard let record = data.lineage.record, record.company == .ensemble, record.met != [], data.epochs.current > 0
+        guard let record = data.lineage.record, record.deployment == .ensemble, record.met != [],
+            data.epochs.current > 0
         else { return }
         throw missingVotersError
     }

@@ -89,7 +89,7 @@ struct LogWriter<D: Disk> {
     }
 
     /// Closes the current file without truncating it.
-    mutating func letGo(_ volume: inout Volume<D>) {
+    mutating func closeFiles(_ volume: inout Volume<D>) {
         if let current { volume.close(current.file) }
         current = nil
     }

@@ -67,12 +67,12 @@ struct SnapshotWriter<D: Disk> {
 
     /// Closes and deletes the temporary file.
     func abandon(_ volume: inout Volume<D>) throws(StorageError) {
-        letGo(&volume)
+        closeFiles(&volume)
         try volume.remove(temporaryPath)
     }
 
     /// Closes the temporary file without deleting it.
-    func letGo(_ volume: inout Volume<D>) { volume.close(file) }
+    func closeFiles(_ volume: inout Volume<D>) { volume.close(file) }
 }
 
 /// Reads a finished snapshot back incrementally before it is published, so that an unreadable snapshot never replaces a
@@ -106,12 +106,12 @@ struct SnapshotCheck<D: Disk> {
 
     /// Closes and deletes the temporary file.
     func abandon(_ volume: inout Volume<D>) throws(StorageError) {
-        letGo(&volume)
+        closeFiles(&volume)
         try volume.remove(writer.temporaryPath)
     }
 
     /// Closes the temporary file without deleting it.
-    func letGo(_ volume: inout Volume<D>) { volume.close(file) }
+    func closeFiles(_ volume: inout Volume<D>) { volume.close(file) }
 }
 
 /// The snapshot that a new database begins with.

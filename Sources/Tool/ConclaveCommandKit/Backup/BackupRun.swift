@@ -91,7 +91,7 @@ struct BackupRun {
             for error in progress.damage { warn("\(error)") }
             for cut in progress.cuts { warn("dropped what followed \(cut.lowerBound): it was never committed") }
             for gap in progress.gaps {
-                let isRestore = RestoreOrder.liesBetween(gap.lowerBound, and: gap.upperBound)
+                let isRestore = RestoreOptions.liesBetween(gap.lowerBound, and: gap.upperBound)
                 let reason = isRestore ? "the server was restored" : "the server has no usable log"
                 warn("gap: \(reason) between \(gap.lowerBound) and \(gap.upperBound)")
             }

@@ -44,7 +44,8 @@ package struct Restore {
     /// data has been written.
     ///
     /// - Parameter approve: Receives the report before anything is written, and returns whether to continue.
-    package mutating func run(_ order: RestoreOrder, approve: (RestoreReport) throws -> Bool) throws -> RestoreReport {
+    package mutating func run(_ order: RestoreOptions, approve: (RestoreReport) throws -> Bool) throws -> RestoreReport
+    {
         let disk = BackupDisk(closesFolders: true)
         var reader = try BackupReader(folder, checksDigests: checksDigests)
         for target in targets { try target.checkIsFree(on: disk) }

@@ -16,7 +16,7 @@ package enum RestorePointText {
         zoneName: (Int64) -> String = {
             DateText.java($0).split(separator: " ").dropFirst(4).first.map(String.init) ?? ""
         }
-    ) throws(UsageError) -> RestoreOrder.Moment {
+    ) throws(UsageError) -> RestoreOptions.Moment {
         let words = text.lowercased().split(whereSeparator: \.isWhitespace)
         if words == ["latest"] { return .latest }
         if words.count == 1, words[0].hasPrefix("0x"), let zxid = zxid(String(words[0])) { return .zxid(zxid) }
@@ -60,7 +60,7 @@ package enum RestorePointText {
         for range in catalog.ranges {
             let (since, until) = (DateText.precise(range.sinceMilliseconds), DateText.precise(range.untilMilliseconds))
             if let before {
-                let note = RestoreOrder.liesBetween(before.end, and: range.start) ? ["the servers were restored"] : []
+                let note = RestoreOptions.liesBetween(before.end, and: range.start) ? ["the servers were restored"] : []
                 rows.append(["gap", "between \(before.end) and \(range.start)"] + note)
             }
             if range.committed >= range.end || range.committed < range.start {

@@ -21,7 +21,7 @@ package enum RestoreTool: ToolCommand {
     static let margin = OptionSpecification(
         "--margin", value: "COUNT",
         help:
-            "sequence numbers to skip, to cover those issued after the backup (default: \(RestoreOrder().margin))"
+            "sequence numbers to skip, to cover those issued after the backup (default: \(RestoreOptions().margin))"
     )
     static let above = OptionSpecification("--above", value: "TOKEN", help: "make new fencing tokens exceed TOKEN too")
     static let unconfirmed = OptionSpecification(
@@ -81,7 +81,7 @@ package enum RestoreTool: ToolCommand {
         }
         rows.append(["written", isDry ? "nothing" : targets.map(\.path).joined(separator: ", ")])
         if !isDry, !restore.records {
-            let options = "--above \(report.zxid) --margin \(order.margin + RestoreOrder().margin)"
+            let options = "--above \(report.zxid) --margin \(order.margin + RestoreOptions().margin)"
             rows.append(["not noted", "give the next restore from this backup \(options), or numbers repeat"])
         }
         if !isDry, let owner = restore.doubtfulOwner {
@@ -94,7 +94,7 @@ package enum RestoreTool: ToolCommand {
 
     /// Requires the user to say which counters generate ids. An ordinary counter, such as a stock level, must be rolled
     /// back and an id counter must not, but their nodes look the same.
-    private static func checkCounters(_ report: RestoreReport, _ order: RestoreOrder, isDecided: Bool)
+    private static func checkCounters(_ report: RestoreReport, _ order: RestoreOptions, isDecided: Bool)
         throws(ToolFailure)
     {
         guard isDecided || report.otherCounters.isEmpty else {
@@ -133,8 +133,8 @@ package enum RestoreTool: ToolCommand {
             + (paths.count > limit ? " and \(paths.count - limit) more (--dry-run names all)" : "")
     }
 
-    private static func order(_ arguments: Arguments) throws(UsageError) -> RestoreOrder {
-        var order = RestoreOrder(
+    private static func order(_ arguments: Arguments) throws(UsageError) -> RestoreOptions {
+        var order = RestoreOptions(
             to: try RestorePointText.parse(arguments.text(to) ?? "latest", now: SystemClock.wallTime()))
         (order.takesUnconfirmed, order.skipsDamage) = (arguments.has(unconfirmed), arguments.has(skipDamage))
         if let count = try arguments.integer(margin, in: 1...1_000_000_000) { order.margin = Int64(count) }

@@ -71,8 +71,10 @@ struct BackupRaceTests {
             disk.looks = 0
             try copier.copy(now: now, witness: .init(session: BackupWorld.session, committed: world.zxid))
             var reader = try BackupReader(copier.folder)
-            #expect(try reader.restore(RestoreOrder()).1.digest == world.tree.digest, "after \(looks)")
-            #expect(throws: StorageError.self, "after \(looks)") { try reader.restore(RestoreOrder(to: .zxid(ghost))) }
+            #expect(try reader.restore(RestoreOptions()).1.digest == world.tree.digest, "after \(looks)")
+            #expect(throws: StorageError.self, "after \(looks)") {
+                try reader.restore(RestoreOptions(to: .zxid(ghost)))
+            }
             if isLast { return #expect(looks > 15) }
         }
     }

@@ -118,16 +118,16 @@ struct BackupWorld {
     }
 
     func restore(
-        _ moment: RestoreOrder.Moment = .latest, _ adjust: (inout RestoreOrder) -> Void = { _ in }
+        _ moment: RestoreOptions.Moment = .latest, _ adjust: (inout RestoreOptions) -> Void = { _ in }
     ) throws(StorageError) -> (tree: DataTree, report: RestoreReport) {
-        var order = RestoreOrder(to: moment)
+        var order = RestoreOptions(to: moment)
         adjust(&order)
         var reader = try BackupReader(copier.folder)
         let (snapshot, report) = try reader.restore(order)
         return (snapshot.tree, report)
     }
 
-    func refusal(_ moment: RestoreOrder.Moment, unconfirmed: Bool = false) -> StorageError.Code? {
+    func refusal(_ moment: RestoreOptions.Moment, unconfirmed: Bool = false) -> StorageError.Code? {
         do { _ = try restore(moment) { $0.takesUnconfirmed = unconfirmed } } catch { return error.code }
         return nil
     }

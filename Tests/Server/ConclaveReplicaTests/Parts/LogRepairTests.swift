@@ -9,7 +9,7 @@ import Testing
 /// ``Healing`` alone, with a hole of two entries and ten bytes.
 struct LogRepairTests {
     let zxids = [Zxid(rawValue: 2), Zxid(rawValue: 3)]
-    var healing = Healing(lastResort: "touch consent")
+    var healing = Healing(acceptLossCommand: "touch consent")
 
     init() {
         let hole = LogHole(file: Zxid(rawValue: 1), bytes: 20..<30, zxids: zxids)

@@ -75,7 +75,7 @@ final class OperatedServer {
         case .member(let list):
             found = try store.recover(member: id.rawValue, into: &loader)
             if list == [id] { try store.checkMayVoteAlone(with: found) }
-        case .alone: found = try store.recoverAlone(into: &loader)
+        case .alone: found = try store.recoverStandalone(into: &loader)
         case .aloneAsEarlierRelease: found.recovered = try store.recover(into: &loader)
         }
         found.lineage.hadWrongDigest = !loader.digestMismatches.isEmpty

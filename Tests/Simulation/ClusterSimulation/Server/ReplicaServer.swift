@@ -144,7 +144,7 @@ package struct ReplicaServer: SimulatedServer {
         var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogCount + 1)
         var found = MemberData()
         if cluster.servers == 1 {
-            found = try store.recoverAlone(into: &loader)
+            found = try store.recoverStandalone(into: &loader)
         } else {
             found = try store.recover(member: id.rawValue, into: &loader)
         }

@@ -151,7 +151,8 @@ package struct ConfigurationSource: Sendable {
         }
         for member in declared.members where stored.member(member.id) != member {
             warnings.append(
-                "server.\(member.id) differs from its entry in \(files.main), which counts; reconfig changes that list")
+                "server.\(member.id) differs from its entry in \(files.main), which takes precedence; reconfig changes that list"
+            )
         }
         guard stored.member(me.id) != nil else {
             // Join with the stored list. In the configured list, servers that have not been added yet could form a

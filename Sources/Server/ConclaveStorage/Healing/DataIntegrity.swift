@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// Whether an ensemble member's disk still holds every epoch and transaction that the member has acknowledged.
-package enum Soundness: Equatable, Sendable {
+package enum DataIntegrity: Equatable, Sendable {
     case whole
     /// The member has no data. Only the other servers can tell whether it is new or has lost its disk.
     case empty
@@ -22,13 +22,13 @@ package enum Soundness: Equatable, Sendable {
 package struct MemberData: Sendable {
     package var recovered = Recovered()
     package var epochs = StoredEpochs(accepted: 0, current: 0)
-    package var soundness = Soundness.whole
+    package var soundness = DataIntegrity.whole
     /// The operator has discarded this server's data in favour of another server's, so this server must not begin a new
     /// history.
     package var needsHistory = false
     package var lineage = StoredLineage()
     /// The shell command with which the operator lets the server continue without the lost data.
-    package var lastResort = ""
+    package var acceptLossCommand = ""
 
     package init() {}
 }

@@ -3,7 +3,7 @@ import ConclaveSystem
 import Synchronization
 
 /// Publishes a server's current role to code that runs outside its event loop.
-final class RoleBoard: Sendable {
+final class RolePublisher: Sendable {
     private struct State {
         var role = ServingRole.none
         /// Fires when there is a quorum, or the server has ended.

@@ -3,7 +3,7 @@ import ConclaveSystem
 import Synchronization
 
 /// Lets any number of tasks wait for a server to terminate and release its resources.
-final class Ending: Sendable {
+final class Termination: Sendable {
     /// The error that terminated the server, or `nil` if it was stopped on request.
     let outcome = OneShot<ZooKeeperError?>()
     private let isReleasing = Atomic(false)

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveStorage
 
 /// The options of a restore: the restore point, and how far epochs, sequence numbers and counters are advanced.
-package struct RestoreOrder: Sendable {
+package struct RestoreOptions: Sendable {
     package enum Moment: Equatable, Sendable {
         case latest
         /// The state directly after this transaction.
@@ -62,7 +62,7 @@ package struct RestoreReport: Sendable {
     package var raisedCounters: [NodePath] = []
     /// Nodes that look like counters but are outside `idPaths`, and so are rolled back like all other data.
     package var otherCounters: [NodePath] = []
-    /// The errors that were skipped because of ``RestoreOrder/skipsDamage``.
+    /// The errors that were skipped because of ``RestoreOptions/skipsDamage``.
     package var damage: [StorageError] = []
 
     package init() {}

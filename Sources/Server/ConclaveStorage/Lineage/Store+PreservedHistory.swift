@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 
 /// The part of the local history that is preserved on disk when the leader's history replaces it.
-package enum Keeping: Equatable, Sendable {
+package enum PreservedHistory: Equatable, Sendable {
     case tail(behind: Zxid)
     case everything
 }
@@ -122,7 +122,7 @@ extension Store {
         try begin(in: .open)
         do throws(StorageError) {
             try keepEverything()
-            letGo()
+            closeFiles()
             for folder in directory.folders {
                 for name in try volume.list(folder) where FileName.isStoreFile(name) || name == FileName.history {
                     try volume.remove(PathText.join(folder, name))

@@ -2,7 +2,11 @@
 package enum HelpText {
     /// A table with the names and the explanation of each option.
     package static func options(of command: CommandSpecification, width: Int = 120) -> String {
-        let rows = command.options.map { option in
+        options(command.options, width: width)
+    }
+
+    package static func options(_ list: [OptionSpecification], width: Int) -> String {
+        let rows = list.map { option in
             let names = [option.short, option.name].compactMap(\.self).joined(separator: ", ")
             guard let value = option.value else { return (names, option.help) }
             return (option.isValueOptional ? "\(names) [\(value)]" : "\(names) \(value)", option.help)

@@ -77,7 +77,7 @@ struct JobDeadlineTests {
         var machine = JobMachine(patienceMilliseconds: 3_000)
         tell(&machine, terminate: 7_500, kill: 9_500, now: 0)
         _ = machine.commandEnded(.exited(0), now: at(7_500))
-        _ = machine.nobodyIsLeft()
+        _ = machine.allExited()
         #expect(machine.tick(now: at(7_500)) == [])
     }
 

@@ -15,8 +15,8 @@ struct JobMachineTests {
         #expect(machine.otherEnded(now: at(0)) == [] && machine.deadline == .distantFuture)
         #expect(machine.commandEnded(.exited(3), now: at(0)) == [.report(.exited(3))])
         #expect(machine.deadline == at(1))
-        #expect(machine.nobodyIsLeft() == [.report(.over)])
-        #expect(machine.isOver && machine.nobodyIsLeft() == [])
+        #expect(machine.allExited() == [.report(.over)])
+        #expect(machine.isOver && machine.allExited() == [])
     }
 
     @Test("A job is over when its last program is, and a list of nobody is believed at the second look")
@@ -25,18 +25,18 @@ struct JobMachineTests {
         #expect(machine.commandEnded(.exited(0), now: at(0)) == [.report(.exited(0))])
         #expect(machine.tick(now: at(0)) == [])
         #expect(machine.tick(now: at(1)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: true, now: at(1)) == [])
+        #expect(machine.scanned(hasProcesses: true, now: at(1)) == [])
         #expect(machine.deadline == at(11))
         #expect(machine.tick(now: at(11)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: true, now: at(11)) == [])
+        #expect(machine.scanned(hasProcesses: true, now: at(11)) == [])
         #expect(machine.deadline == at(31))
         #expect(machine.otherEnded(now: at(20)) == [] && machine.deadline == at(21))
         #expect(machine.tick(now: at(21)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: false, now: at(21)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: true, now: at(21)) == [])
+        #expect(machine.scanned(hasProcesses: false, now: at(21)) == [.look])
+        #expect(machine.scanned(hasProcesses: true, now: at(21)) == [])
         #expect(machine.tick(now: machine.deadline) == [.look])
-        #expect(machine.looked(isAnybodyLeft: false, now: at(70)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: false, now: at(70)) == [.report(.over)])
+        #expect(machine.scanned(hasProcesses: false, now: at(70)) == [.look])
+        #expect(machine.scanned(hasProcesses: false, now: at(70)) == [.report(.over)])
         #expect(machine.isOver)
     }
 
@@ -47,7 +47,7 @@ struct JobMachineTests {
         var now = at(0)
         var pauses: [Int64] = []
         for _ in 0..<10 {
-            _ = machine.looked(isAnybodyLeft: true, now: now)
+            _ = machine.scanned(hasProcesses: true, now: now)
             pauses.append(machine.deadline.milliseconds(since: now))
             now = machine.deadline
             #expect(machine.tick(now: now) == [.look])
@@ -64,17 +64,17 @@ struct JobMachineTests {
         // The command ends by the signal; what it started is still at work.
         #expect(machine.commandEnded(.signalled(15), now: at(99)) == [.report(.signalled(15))])
         #expect(machine.tick(now: at(100)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: true, now: at(100)) == [])
+        #expect(machine.scanned(hasProcesses: true, now: at(100)) == [])
         var now = at(100)
         while machine.deadline < at(500) {
             now = machine.deadline
             #expect(machine.tick(now: now) == [.look])
-            #expect(machine.looked(isAnybodyLeft: true, now: now) == [])
+            #expect(machine.scanned(hasProcesses: true, now: now) == [])
         }
         #expect(machine.tick(now: at(500)) == [.kill])
         #expect(machine.tick(now: at(520)) == [.look])
-        #expect(machine.looked(isAnybodyLeft: true, now: at(520)) == [.kill])
-        #expect(machine.nobodyIsLeft() == [.report(.over)])
+        #expect(machine.scanned(hasProcesses: true, now: at(520)) == [.kill])
+        #expect(machine.allExited() == [.report(.over)])
     }
 
     @Test("Without its tool a job has as long as it was told at its start")

@@ -21,8 +21,8 @@ struct JobRosterTests {
         #expect(roster.recipients(among: [process(11, 10, group: 11)], isLast: false) == [-11])
         roster.commandEnded()
         #expect(roster.recipients(among: [orphan], isLast: false) == [-12])
-        #expect(roster.isAnybodyLeft(among: [orphan]) { _ in false } == true)
-        #expect(roster.isAnybodyLeft(among: []) { _ in true } == false)
+        #expect(roster.hasProcesses(among: [orphan]) { _ in false } == true)
+        #expect(roster.hasProcesses(among: []) { _ in true } == false)
     }
 
     @Test("A command that no table shows is signalled and waited for", arguments: [false, true], [false, true])
@@ -30,7 +30,7 @@ struct JobRosterTests {
         for table in [nil, [], [process(9, 1)]] {
             var roster = roster(sharesGroup: sharesGroup, adoptsOrphans: adoptsOrphans)
             #expect(roster.recipients(among: table, isLast: false) == [sharesGroup ? 11 : -11])
-            #expect(roster.isAnybodyLeft(among: table) { _ in false } == true)
+            #expect(roster.hasProcesses(among: table) { _ in false } == true)
         }
     }
 
@@ -39,8 +39,8 @@ struct JobRosterTests {
         var roster = roster(sharesGroup: false, adoptsOrphans: adoptsOrphans)
         roster.commandEnded()
         #expect(roster.recipients(among: nil, isLast: true) == [-11])
-        #expect(roster.isAnybodyLeft(among: nil) { $0 == 11 } == true)
-        #expect(roster.isAnybodyLeft(among: nil) { _ in false } == false)
+        #expect(roster.hasProcesses(among: nil) { $0 == 11 } == true)
+        #expect(roster.hasProcesses(among: nil) { _ in false } == false)
     }
 
     @Test("The number of a command that has ended is left alone, and so is the group of the tool")
@@ -49,7 +49,7 @@ struct JobRosterTests {
         roster.commandEnded()
         for table in [nil, [process(9, 1), process(11, 9), process(12, 11)]] {
             #expect(roster.recipients(among: table, isLast: true) == [])
-            #expect(roster.isAnybodyLeft(among: table) { _ in true } == false)
+            #expect(roster.hasProcesses(among: table) { _ in true } == false)
         }
     }
 
@@ -64,9 +64,9 @@ struct JobRosterTests {
         roster.commandEnded()
         // 12 has ended too, and its number is used again.
         let left = others + [process(13, 1), process(14, 13), process(12, 8, since: 5)]
-        #expect(roster.isAnybodyLeft(among: left) { _ in false } == true)
+        #expect(roster.hasProcesses(among: left) { _ in false } == true)
         #expect(roster.recipients(among: left, isLast: true) == [13, 14])
-        #expect(roster.isAnybodyLeft(among: others) { _ in true } == false)
+        #expect(roster.hasProcesses(among: others) { _ in true } == false)
     }
 
     @Test("There the job of a nested tool is left to its own guard")

@@ -26,6 +26,9 @@ struct ToolEndToEndTests {
             let text = await tool.run(name, "--help")
             #expect(text.status == 0 && text.output.hasPrefix("Usage: conclave \(name)"))
             #expect(await tool.run("help", name) == text)
+            let connects = command.specification.options.contains(ConnectionOptions.server)
+            #expect(text.output.contains("describes the connection options") == connects)
+            #expect(help.output.contains("--server HOSTS") && !text.output.contains("--server HOSTS"))
         }
         let nothing = await tool.run([])
         #expect(nothing.status == 2 && nothing.output.isEmpty && nothing.errors.contains("Commands:"))

@@ -19,7 +19,7 @@ struct MetricTable {
     let earlier: ServerMetrics
     let earlierSyncs: Histogram
     /// `recipes`, `disk` and `process` are each `nil` until their first measurement has finished.
-    let recipes: [RecipeKind: RecipeSurvey.Total]?
+    let recipes: [RecipeKind: RecipeScan.Total]?
     let disk: DiskUsage?
     let process: ProcessStatistics?
 
@@ -345,7 +345,7 @@ struct MetricTable {
     private var ofRecipes: [Metric] {
         guard let recipes else { return [] }
         return RecipeKind.contended.flatMap { kind in
-            let total = recipes[kind] ?? RecipeSurvey.Total()
+            let total = recipes[kind] ?? RecipeScan.Total()
             let (holders, waiters) =
                 switch kind {
                 case .queue: ("Claimed items", "due, unclaimed items")

@@ -17,7 +17,7 @@ final class MetricsCollector {
     private var earlierSyncs = Histogram()
     let disk: Sampler<DiskUsage>
     private let process: Sampler<ProcessStatistics>
-    private var survey: RecipeSurvey?
+    private var survey: RecipeScan?
     private var nextSurvey = Instant.start
 
     init(_ context: AdminContext) {
@@ -51,11 +51,11 @@ final class MetricsCollector {
 
     /// Returns the last completed scan for recipes, or `nil` if none has completed. Also starts the next scan if it is
     /// due; for a small tree, that scan completes within this call.
-    func recipes() -> RecipeSurvey? {
+    func recipes() -> RecipeScan? {
         let begun = context.loop.now
         guard begun >= nextSurvey else { return survey }
         nextSurvey = .distantFuture
-        var next = RecipeSurvey()
+        var next = RecipeScan()
         context.repeating(everyMilliseconds: 1) { [unowned self] in
             // Discard the scan if the server is not serving, because its tree may be incomplete while it is being
             // replaced.

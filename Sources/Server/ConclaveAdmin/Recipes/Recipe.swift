@@ -43,24 +43,27 @@ struct Recipe: Equatable {
     /// - Parameter wall: The current time, which decides which items of a queue are due.
     func standing(
         _ view: AuthorizedTreeView, at wall: WallTime = WallTime(milliseconds: .max), census: QueueStatistics? = nil
-    ) -> Standing {
-        guard let root = RecipeNode(at: path, view), let node = RecipeNode(at: folder, view) else { return Standing() }
+    ) -> RecipeState {
+        guard let root = RecipeNode(at: path, view), let node = RecipeNode(at: folder, view) else {
+            return RecipeState()
+        }
         switch kind {
-        case .lock: return Standing(line: node)
-        case .election: return Standing(line: node, others: .standsBy)
-        case .schedule: return Standing(line: root[ScheduleChild.schedulers], others: .standsBy)
-        case .once: return Standing(line: root[OnceChild.runners])
-        case .workerIDs: return Standing(leases: root[WorkerSlotsChild.slots], queue: root[WorkerSlotsChild.queue])
+        case .lock: return RecipeState(line: node)
+        case .election: return RecipeState(line: node, others: .standsBy)
+        case .schedule: return RecipeState(line: root[ScheduleChild.schedulers], others: .standsBy)
+        case .once: return RecipeState(line: root[OnceChild.runners])
+        case .workerIDs: return RecipeState(leases: root[WorkerSlotsChild.slots], queue: root[WorkerSlotsChild.queue])
         case .semaphore where folder == path:
-            return Standing(leases: root, queue: root.sibling(adding: LeaseMarks.kazooQueueSuffix))
-        case .semaphore: return Standing(leases: root[SemaphoreChild.leases], queue: root[SemaphoreChild.locks])
-        case .queue: return Standing(items: node, claims: claims(view), census: census, at: wall)
+            return RecipeState(leases: root, queue: root.sibling(adding: LeaseMarks.kazooQueueSuffix))
+        case .semaphore: return RecipeState(leases: root[SemaphoreChild.leases], queue: root[SemaphoreChild.locks])
+        case .queue: return RecipeState(items: node, claims: claims(view), census: census, at: wall)
         case .configuration:
             let history = root[ConfigurationChild.history]
-            return Standing(listing: history?.youngest(AuthorizedTreeView.rowLimit) ?? [], of: history?.childCount ?? 0)
+            return RecipeState(
+                listing: history?.youngest(AuthorizedTreeView.rowLimit) ?? [], of: history?.childCount ?? 0)
         case .progress, .service, .group, .barrier, .doubleBarrier, .latch:
-            return Standing(listing: node.oldest(AuthorizedTreeView.rowLimit), of: node.childCount)
-        case .agreement, .partitioner, .commands, .configurationSet, .counter, .ids, .value: return Standing()
+            return RecipeState(listing: node.oldest(AuthorizedTreeView.rowLimit), of: node.childCount)
+        case .agreement, .partitioner, .commands, .configurationSet, .counter, .ids, .value: return RecipeState()
         }
     }
 

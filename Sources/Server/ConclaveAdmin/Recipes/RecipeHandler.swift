@@ -14,7 +14,7 @@ struct RecipeHandler {
 
     /// Returns a step function that builds the page incrementally. The function returns `nil` until the page is
     /// complete.
-    func page(_ request: HTTPRequest, _ survey: RecipeSurvey?, mayChange: Bool) throws(HTTPError) -> () -> JSONObject? {
+    func page(_ request: HTTPRequest, _ survey: RecipeScan?, mayChange: Bool) throws(HTTPError) -> () -> JSONObject? {
         let subject: RecipePage.Subject
         if request.bytes(of: "path") != nil {
             subject = .one(try Self.path(in: request))
@@ -25,7 +25,7 @@ struct RecipeHandler {
             subject = .list(filter, from: NodePath(utf8: request.bytes(of: "from") ?? []))
         }
         var page = RecipePage(
-            subject, survey ?? RecipeSurvey(), begun: context.server.tree.lastProcessed, mayChange: mayChange)
+            subject, survey ?? RecipeScan(), begun: context.server.tree.lastProcessed, mayChange: mayChange)
         return { page.advance(AdminAccess(context).view(for: caller), at: context.host.moment.wall) }
     }
 

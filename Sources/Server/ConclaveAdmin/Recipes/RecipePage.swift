@@ -14,24 +14,24 @@ struct RecipePage {
 
     private static let chainLimit = 6
     private static let linkLimit = 16
-    private static let nodesPerSlice = RecipeSurvey.stepsPerSlice / RecipeSurvey.stepsPerNode
+    private static let nodesPerSlice = RecipeScan.stepsPerSlice / RecipeScan.stepsPerNode
 
     private let subject: Subject
     private let mayChange: Bool
     /// The last applied zxid when the request began. Nodes created later are left out of the wait graph, so that all
     /// waits in the graph existed at the same moment.
     private let begun: Zxid
-    private var survey: RecipeSurvey
+    private var survey: RecipeScan
     private var isSurveyed = true
     private var graph = WaitGraph()
     private var (contestedDone, foundDone) = (0, 0)
     private var cards: [JSONObject] = []
 
-    init(_ subject: Subject, _ survey: RecipeSurvey, begun: Zxid, mayChange: Bool) {
+    init(_ subject: Subject, _ survey: RecipeScan, begun: Zxid, mayChange: Bool) {
         (self.subject, self.survey, self.begun, self.mayChange) = (subject, survey, begun, mayChange)
         // The shared scan dropped recipes beyond its limit, so a filtered request needs its own scan of the tree.
         if case .list(let filter, _) = subject, survey.isCut, !filter.isEmpty {
-            (self.survey, isSurveyed) = (RecipeSurvey(keeping: filter), false)
+            (self.survey, isSurveyed) = (RecipeScan(keeping: filter), false)
         }
     }
 

@@ -16,7 +16,13 @@ extension HelpText {
         for paragraph in command.details.split(separator: "\n\n") {
             text += "\n" + wrap(String(paragraph), width: width)
         }
-        text += "\n" + style.bold("Options:") + "\n" + options(of: command, width: width)
+        let connection = command.options.filter { ConnectionOptions.all.contains($0) }
+        let specific = command.options.filter { !connection.contains($0) }
+        text += "\n" + style.bold("Options:") + "\n" + options(specific, width: width)
+        if !connection.isEmpty {
+            let names = connection.map(\.name).joined(separator: ", ")
+            text += "\n" + wrap("'\(tool) --help' describes the connection options: \(names).", width: width)
+        }
         // A command's own description of an exit status replaces the general description.
         let own = command.statuses.map { ("\($0.status)", $0.meaning) }
         let general = ExitCode.meanings.prefix(3).map { ($0.status, $0.meaning) }
@@ -40,6 +46,7 @@ extension HelpText {
         }
         text += "\n" + style.bold("Exit status:") + "\n"
         text += columns(ExitCode.meanings.map { ($0.status, $0.meaning) }, width: width)
+        text += "\n" + style.bold("Connection options:") + "\n" + options(ConnectionOptions.all, width: width)
         text += "\n'\(tool) COMMAND --help' explains a command; '\(tool) --version' prints the version.\n"
         text += "Options may also come before COMMAND. Words after -- are never parsed as options.\n"
         return text

@@ -201,7 +201,7 @@ private final class GuardedJob {
         guard let end else {
             guard roster.adoptsOrphans else { return machine.otherEnded(now: now) }
             will.childrenGone()
-            return machine.nobodyIsLeft()
+            return machine.allExited()
         }
         guard end.id == command else { return machine.otherEnded(now: now) }
         roster.commandEnded()
@@ -236,10 +236,10 @@ private final class GuardedJob {
             case .signal(let number): send(number, isLast: false)
             case .kill: send(SIGKILL, isLast: true)
             case .look:
-                let isAnybodyLeft = roster.isAnybodyLeft(among: ProcessTable.read()) {
+                let hasProcesses = roster.hasProcesses(among: ProcessTable.read()) {
                     kill(-$0, 0) == 0 || errno == EPERM
                 }
-                perform(machine.looked(isAnybodyLeft: isAnybodyLeft, now: SystemClock.now()))
+                perform(machine.scanned(hasProcesses: hasProcesses, now: SystemClock.now()))
             // A write error can be ignored, because it means that the tool has died and needs no report.
             case .report(let message): try? settings.channel.writeAll(message.bytes)
             }

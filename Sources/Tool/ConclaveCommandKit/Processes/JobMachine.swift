@@ -6,7 +6,7 @@ import ConclaveSystem
 ///
 /// ```
 /// command runs ──▶ command has ended, others work ──▶ over
-///      └── told to stop, overdue, or the tool has gone: SIGTERM ── time is up: SIGKILL until nobody is left ──▶ over
+///      └── told to stop, overdue, or the tool has gone: SIGTERM ── time is up: SIGKILL until all have ended ──▶ over
 /// ```
 package struct JobMachine: Sendable {
     package enum Action: Equatable, Sendable {
@@ -14,7 +14,7 @@ package struct JobMachine: Sendable {
         case signal(Int32)
         /// Send SIGKILL to every process of the job, including the jobs of nested guards.
         case kill
-        /// Check whether any process of the job remains, and report the result to ``looked(isAnybodyLeft:now:)``.
+        /// Check whether any process of the job remains, and report the result to ``scanned(hasProcesses:now:)``.
         case look
         case report(JobMessage)
     }
@@ -66,17 +66,17 @@ package struct JobMachine: Sendable {
     }
 
     /// The guard has no children left at all.
-    package mutating func nobodyIsLeft() -> [Action] {
+    package mutating func allExited() -> [Action] {
         guard !isOver else { return [] }
         isOver = true
         return [.report(.over)]
     }
 
-    package mutating func looked(isAnybodyLeft: Bool, now: Instant) -> [Action] {
+    package mutating func scanned(hasProcesses: Bool, now: Instant) -> [Action] {
         guard hasCommandEnded || isKilling else { return [] }
-        guard isAnybodyLeft else {
+        guard hasProcesses else {
             emptyLooks += 1
-            return emptyLooks < 2 ? [.look] : nobodyIsLeft()
+            return emptyLooks < 2 ? [.look] : allExited()
         }
         emptyLooks = 0
         if isKilling {

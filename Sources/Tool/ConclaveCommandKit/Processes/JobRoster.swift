@@ -61,7 +61,7 @@ package struct JobRoster: Sendable {
     }
 
     /// - Parameter groupExists: Returns whether a process group still has members.
-    package mutating func isAnybodyLeft(among processes: [ProcessEntry]?, groupExists: (Int32) -> Bool) -> Bool {
+    package mutating func hasProcesses(among processes: [ProcessEntry]?, groupExists: (Int32) -> Bool) -> Bool {
         guard hasCommandEnded else { return true }
         if let tree = tree(processes) { return !tree.members.isEmpty }
         return sharesGroup ? !descendants(among: processes).isEmpty : groupExists(command)

@@ -92,7 +92,7 @@ enum DutyCards {
     private static func holder(of name: ArraySlice<UInt8>, in folder: RecipeNode?) -> [RecipeCell] {
         let line = folder?.child(name)
         if let closed = line ?? folder, closed.stat == nil { return [.data(of: closed), .empty, .empty] }
-        let standing = Standing(line: line, limit: nodesPerRow)
+        let standing = RecipeState(line: line, limit: nodesPerRow)
         guard let line, let first = standing.entries.first else { return [.tag("nobody", .bad), .empty, .empty] }
         return [
             .identity(of: RecipeNode(first.node, line.view)), .since(first.since, isExact: first.isSinceExact),

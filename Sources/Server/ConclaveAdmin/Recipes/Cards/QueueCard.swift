@@ -28,7 +28,7 @@ enum QueueCard {
         if let dead = card.root.sibling(adding: QueueMarks.deadSuffix) { letters(in: dead, card, &content) }
     }
 
-    private static func row(_ item: RecipeNode, _ entry: Standing.Entry, claim: RecipeNode?) -> [RecipeCell] {
+    private static func row(_ item: RecipeNode, _ entry: RecipeState.Entry, claim: RecipeNode?) -> [RecipeCell] {
         let (rank, isDue) = (ItemRank(item.name), entry.state != .notDue)
         let consumer = claim.map {
             RecipeCell.identity(Array(QueueMarks.consumer(inClaim: $0.preview))).with(session: $0.session)

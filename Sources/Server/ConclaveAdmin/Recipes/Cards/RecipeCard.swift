@@ -5,7 +5,7 @@ import RecipeLayouts
 struct RecipeCard {
     let recipe: Recipe
     let root: RecipeNode
-    let standing: Standing
+    let standing: RecipeState
     let graph: WaitGraph
     /// The maximum number of rows in each table.
     let rows: Int
@@ -14,7 +14,7 @@ struct RecipeCard {
     let mayChange: Bool
 
     var folder: RecipeNode? { RecipeNode(at: recipe.folder, root.view) }
-    var shown: [(node: RecipeNode, entry: Standing.Entry)] {
+    var shown: [(node: RecipeNode, entry: RecipeState.Entry)] {
         standing.entries.prefix(rows).map { (RecipeNode($0.node, root.view), $0) }
     }
 
@@ -51,7 +51,7 @@ struct RecipeCard {
         return content
     }
 
-    private func row(_ node: RecipeNode, _ entry: Standing.Entry, claim: RecipeNode?) -> JSONObject {
+    private func row(_ node: RecipeNode, _ entry: RecipeState.Entry, claim: RecipeNode?) -> JSONObject {
         var row = root.view.row(node.index, dataBytes: RecipeNode.previewBytes)
         row.add(["holds": entry.holds, "path": node.path?.text])
         guard recipe.kind == .queue else {

@@ -4,7 +4,7 @@ import RecipeLayouts
 
 /// The holders and waiters of a recipe. In a queue, claimed items count as holders, and unclaimed items count as
 /// waiters once they are due.
-struct Standing {
+struct RecipeState {
     enum State { case holds, waits, standsBy, notDue, listed }
 
     struct Entry {
@@ -70,7 +70,7 @@ struct Standing {
 
     /// Reads a semaphore. The leases are its holders, and every contender in `queue` is a waiter, including the first.
     init(leases: RecipeNode?, queue: RecipeNode?) {
-        let line = Standing(line: queue)
+        let line = RecipeState(line: queue)
         let head = line.entries.first.flatMap { queue?.view.stat(of: $0.node) }
         let isCurators = { (lease: RecipeNode) in
             SequentialName(lease.name)?.has(ContenderMarks.lease) == true && !LeaseMarks.isGranted(lease.name)

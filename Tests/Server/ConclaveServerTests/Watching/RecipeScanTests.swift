@@ -6,7 +6,7 @@ import Testing
 
 @testable import ConclaveAdmin
 
-@Suite(.aside) struct RecipeSurveyTests {
+@Suite(.aside) struct RecipeScanTests {
     /// A node a second. `#7` stands for a sequence number, and `*` in front makes a node ephemeral.
     private func tree(_ nodes: [String]) -> DataTree {
         var tree = DataTree()
@@ -26,13 +26,13 @@ import Testing
         return tree
     }
 
-    private func survey(_ tree: DataTree) -> (result: RecipeSurvey, slices: Int) {
-        var (survey, slices) = (RecipeSurvey(), 1)
+    private func survey(_ tree: DataTree) -> (result: RecipeScan, slices: Int) {
+        var (survey, slices) = (RecipeScan(), 1)
         while !survey.advance(in: tree, at: WallTime(milliseconds: 10_000)) { slices += 1 }
         return (survey, slices)
     }
 
-    private func page(_ tree: DataTree, _ survey: RecipeSurvey, search: String = "") -> JSONObject {
+    private func page(_ tree: DataTree, _ survey: RecipeScan, search: String = "") -> JSONObject {
         let filter = RecipeFilter(text: Array(search.utf8))
         var page = RecipePage(.list(filter, from: .root), survey, begun: .zero, mayChange: false)
         let view = AuthorizedTreeView(tree, identities: [])

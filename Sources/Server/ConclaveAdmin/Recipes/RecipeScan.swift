@@ -4,7 +4,7 @@ import RecipeLayouts
 
 /// Scans a tree for recipes in small time slices. The tree may change between slices, but every recipe that exists
 /// throughout the scan is found.
-struct RecipeSurvey {
+struct RecipeScan {
     /// The totals over all recipes of one kind.
     struct Total: Equatable {
         var count = 0

@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   waiters throw `barrierBroken`. The next round is not affected.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
-/// - **Cost**: see `docs/Barriers.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
     let sessions: any SessionSource

@@ -15,7 +15,7 @@ public import ConclaveCore
 ///   once, when the latch opens.
 /// - **Session loss**: waiters throw; completed count-downs persist.
 /// - **Cancellation** and deadlines end a wait; a count-down in flight has an unknown outcome.
-/// - **Cost**: see `docs/Barriers.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's barrier; the name is Java's.
 public struct CountDownLatch: Sendable {
     private let sessions: any SessionSource

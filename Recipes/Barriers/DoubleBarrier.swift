@@ -21,7 +21,7 @@ public import ConclaveCore
 /// - **Failed rounds**: `ready` is valid only while a member's node older than it exists. Otherwise the next member
 ///   removes `ready`.
 /// - **Session loss**: waiters throw; with an `EnsembleClient` they keep waiting on the next session.
-/// - **Cost**: see `docs/Barriers.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
     let sessions: any SessionSource

@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Session loss**: waiters throw. The gate stays as it is, unless it was closed for the length of a session.
 /// - **Cancellation** and deadlines end waiting; nothing is left behind. Whether a gate was closed or opened by a call
 ///   that was cancelled is unknown.
-/// - **Cost**: see `docs/Barriers.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the barrier recipe of ZooKeeper's documentation.
 public struct Gate: Sendable {
     private let sessions: any SessionSource

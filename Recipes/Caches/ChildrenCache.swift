@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Watches**: one persistent recursive watch; on servers older than 3.6 one for each child and one for the list. Do
 ///   not arm one-shot watches at the same path with the same client: Apache 3.8 then forgets the persistent one
 ///   (ZOOKEEPER-4466).
-/// - **Cost**: see `docs/Caches.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.
 public final class ChildrenCache: Sendable {

@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   stay readable. With an `EnsembleClient` they are stale until the next session has read them again.
 /// - **Closing**: the cache stops on ``close()``, or when its last reference is released. **Cancellation** ends only
 ///   waits and iterations.
-/// - **Cost**: see `docs/Caches.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: Curator's `NodeCache`.
 public final class NodeCache: Sendable {
     private let core: CacheCore

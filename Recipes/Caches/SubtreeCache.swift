@@ -14,7 +14,7 @@ public import ConclaveCore
 ///   different moments.
 /// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
 /// - **Watches**: the same as for ``ChildrenCache``, but two for each node on servers older than 3.6.
-/// - **Cost**: see `docs/Caches.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `TreeCache` and `CuratorCache`.
 public final class SubtreeCache: Sendable {

@@ -21,7 +21,7 @@ import RecipeLayouts
 /// - **Cancellation**: a publication has an unknown outcome. **Lost connections**: readers wait, publishing throws.
 /// - **Session loss**: all calls throw; with an `EnsembleClient` readers continue on the next session.
 /// - **Limits**: a whole version is sent in one request, so it must fit the server's frame limit, 1 MiB by default.
-/// - **Cost**: see `docs/SharedConfiguration.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the pointer flip is a common pattern; the versioned transaction makes it safe for several publishers.
 public struct ConfigurationSet: Sendable {
     let sessions: any SessionSource

@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   `SharedValue<Int32>` with its `SharedCount` (4 bytes big-endian).
 /// - **Lost connections**: writes throw, reads are retried, and ``updates`` waits. **Session loss**: all calls throw.
 /// - **Cancellation**: a write under way has an unknown outcome.
-/// - **Cost**: see `docs/Counters.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 public struct SharedValue<Value: ConfigurationValue>: Sendable {
     private let value: SharedConfiguration<Value>
 

@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, a leader's term is lost. A lost connection alone ends
 ///   neither.
-/// - **Cost**: see `docs/LeaderElection.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {
     /// What ``run(_:)`` does after the body has finished a term.

@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   singleton opened it.
 /// - **Session loss**: the service is cancelled. When it has ended, the singleton rejoins the election on a new
 ///   session.
-/// - **Cost**: see `docs/LeaderElection.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 public struct Singleton: Sendable {
     private let path: String
     private let identity: String

@@ -19,7 +19,7 @@ public import ConclaveCore
 /// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
 /// - **Session loss**: waiters throw `sessionExpired`, and holders lose their hold. If only the connection is lost,
 ///   waiters keep waiting, and holders continue until the hold window lapses.
-/// - **Cost**: see `docs/ExclusiveLock.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Not reentrant** by default: a task that waits for a lock that it already holds gets `selfDeadlock` instead of
 ///   hanging. With `isReentrant`, nested scopes with the same path and client in one task tree share a hold, which ends
 ///   with the last scope. A nested `acquire` is still an error. Sibling scopes, such as those in a task group, run one
@@ -141,7 +141,7 @@ public struct DistributedLock: Sendable {
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
     ///
-    /// - Cost: see `docs/ExclusiveLock.md`.
+    /// - Cost: see `docs/RecipeCosts.md`.
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }

@@ -16,7 +16,7 @@ public import ConclaveCore
 ///   with those and with Curator's and kazoo's locks.
 /// - **Cancellation and deadline** end the wait at once; all nodes are removed in the background.
 /// - **Session loss**: as ``DistributedLock``.
-/// - **Cost**: see `docs/MultiLock.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for locks, and the total order of transactions that atomic broadcast provides.
 public struct MultiLock: Sendable {
     /// One of the locks, and how it is held.

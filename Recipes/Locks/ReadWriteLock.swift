@@ -11,7 +11,7 @@ public import ConclaveCore
 ///   `InterProcessReadWriteLock`. Any other sequential child counts as a writer, kazoo's `__rlock__` as a reader.
 /// - **Cancellation, deadline, session loss, self-deadlock**: as for ``DistributedLock``. A task that holds the write
 ///   lock and requests the read lock gets `selfDeadlock`; use ``downgrade(_:)`` instead.
-/// - **Cost**: see `docs/ReadWriteLock.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for shared locks; Curator's layout.
 public struct ReadWriteLock: Sendable {
     let contenders: Contenders

@@ -22,7 +22,7 @@ import RecipeLayouts
 /// - **Session loss**: waiters throw, holders lose their hold, and the number becomes free. To keep ids generated with
 ///   that number from repeating, wait until the clock has passed the previous holder's timestamps, or use
 ///   ``WorkerSlot/token``.
-/// - **Cost**: see `docs/WorkerIDs.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {
     /// A worker that holds a number.

@@ -19,7 +19,7 @@ import RecipeLayouts
 ///   the process that did the work. Delete that node to have the work done again.
 /// - **Cancellation and deadline** end the wait at once.
 /// - **Session loss**: as ``DistributedLock``. The record stays.
-/// - **Cost**: see `docs/Once.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 public struct Once: Sendable {
     /// The lock queue of the callers. Its holder does the work.
     package let runners: Contenders

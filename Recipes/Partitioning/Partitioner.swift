@@ -25,7 +25,7 @@ import RecipeLayouts
 /// - **Cancellation**: every share's body is cancelled and waited for, its lock released, then the group is left.
 /// - **Session loss**: every body is cancelled, ``run(_:)`` throws `holdLost`; with an `EnsembleClient` it takes part
 ///   again with the next session.
-/// - **Cost**: see `docs/WorkPartitioning.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: Kafka's cooperative sticky assignment for what moves; ``DistributedLock`` and ``MasterElection`` for
 ///   the rest.
 public struct Partitioner: Sendable {

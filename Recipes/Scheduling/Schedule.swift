@@ -19,7 +19,7 @@ import RecipeLayouts
 /// - **Layout**: `<path>/state` and `<path>/control`, JSON, and a lock at `<path>/schedulers`; see <doc:NodeLayouts>.
 /// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process
 ///   stands by again.
-/// - **Cost**: see `docs/CronSchedules.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 public struct Schedule: Sendable {
     /// The policy for due times that have passed without a run.
     public enum Missed: Hashable, Sendable {

@@ -21,7 +21,7 @@ import RecipeLayouts
 ///   bytes, big-endian, as Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
 /// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither.
-/// - **Cost**: see `docs/Semaphores.md`.
+/// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: Curator's layout. Curator creates a lease and then waits, whereas this recipe waits and then takes its
 ///   leases in one transaction.
 public struct DistributedSemaphore: Sendable {

@@ -4,7 +4,7 @@ import ConclaveCore
 ///
 /// A hold has ended when its window has closed, or when the removal of one of its nodes is committed. The answer to the
 /// release tells of a removal; a scope does not wait for a connection to get that answer, and a cancelled one
-/// waits for a second. Source: `LockLoss.md`.
+/// waits for a second. Source: `Fencing.md`.
 struct ScopeOutcomes: RecipeJudge {
     static let name = "no scope returns success if its hold ended before its body did"
 

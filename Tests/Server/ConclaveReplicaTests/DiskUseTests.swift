@@ -9,7 +9,7 @@ import Testing
 @Suite(.aside) struct DiskUseTests {
     private func ring(purges: Bool = true, shortLogBytes: Int? = nil, capacity: Int? = nil) throws -> ReplicaRing {
         var rules = StorageRules()
-        (rules.purgesAfterSnapshots, rules.snapshotsInProportion) = (purges, true)
+        rules.purgesAfterSnapshots = purges
         rules.shortLogBytes = shortLogBytes ?? rules.shortLogBytes
         var ring = try ReplicaRing(1, apart: false, rules: rules, configure: { $0 = $0.withoutTurnBudget })
         try ring.crash(1) { $0.capacity = capacity }

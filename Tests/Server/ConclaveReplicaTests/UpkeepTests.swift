@@ -12,7 +12,7 @@ struct UpkeepTests {
 
     init() throws {
         var rules = StorageRules()
-        (rules.snapshotsInProportion, rules.purgesAfterSnapshots, rules.historyBytes) = (true, true, 3_000)
+        rules.historyBytes = 3_000
         ring = try ReplicaRing(
             apart: false, rules: rules, snapshotEvery: 4,
             ensemble: { ($0.commitLogCount, $0.snapshotSizeFactor) = (2, 0) })

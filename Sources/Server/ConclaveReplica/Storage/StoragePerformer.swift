@@ -137,13 +137,13 @@ package struct StorageRules: Sendable {
     /// How often old files are removed; 0 for never.
     package var purgeMilliseconds: Int64 = 0
     /// Whether old files are purged after each snapshot.
-    package var purgesAfterSnapshots = false
+    package var purgesAfterSnapshots = true
     /// How many snapshots a purge leaves.
     package var retainedSnapshots = 3
     /// While the disk has room, a log shorter than this causes no snapshot by its size.
     package var shortLogBytes = 64 << 20
     /// Whether a due snapshot is postponed until it would save a restart about a third of its reading.
-    package var snapshotsInProportion = false
+    package var snapshotsInProportion = true
     /// At shutdown, the server writes a snapshot if a restart would have to replay more transactions than this.
     package var replayLimit = 10_000
     /// The retry interval for a snapshot that found no room on the disk.

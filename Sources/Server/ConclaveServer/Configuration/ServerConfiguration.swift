@@ -88,7 +88,7 @@ public struct ServerConfiguration: Sendable {
     public var snapshotEveryBytes: Int64? = 4 << 30 { didSet { snapshotsInProportion = false } }
     /// Whether a due snapshot is postponed until the last snapshot and the log after it are about 1.5 times the size of
     /// the tree. It is `true` until ``snapshotEvery`` or ``snapshotEveryBytes`` is set.
-    public var snapshotsInProportion = true
+    public var snapshotsInProportion = StorageRules().snapshotsInProportion
     /// How many bytes of a log file are preallocated; 0 disables preallocation. Key `preAllocSize` (in KiB), 4 MiB
     /// (Apache: 64 MiB).
     public var preallocateBytes: Int64 = 4 << 20
@@ -101,7 +101,7 @@ public struct ServerConfiguration: Sendable {
     /// number with `d`, `h`, `m` or `s`), 0.
     public var purgeIntervalSeconds = 0 { didSet { purgesAfterSnapshots = false } }
     /// Whether old snapshots and logs are purged after each snapshot. `true` until ``purgeIntervalSeconds`` is set.
-    public var purgesAfterSnapshots = true
+    public var purgesAfterSnapshots = StorageRules().purgesAfterSnapshots
     /// Whether writes are acknowledged only when they are on the disk. Key `forceSync`, `yes`.
     ///
     /// With `no` a crash of the machine can lose acknowledged writes.

@@ -96,7 +96,7 @@ final class OperatedServer {
         _ now: Instant
     ) -> ReplicaMachine {
         var rules = StorageRules()
-        rules.purgesAfterSnapshots = true
+        rules.snapshotsInProportion = false
         guard case .member(let list) = manner else {
             return ReplicaMachine(alone: server, rules: rules, replayed: found.recovered.replayed, now: now)
         }

@@ -209,7 +209,7 @@ final class Lane {
 
     private func shakeHands(_ engine: TLSEngine) throws {
         var bytes: [UInt8] = []
-        while try !engine.shake(bytes.span, records: &output) {
+        while try !engine.continueHandshake(bytes.span, records: &output) {
             try sendWaiting()
             try wait(.readable)
             bytes = []

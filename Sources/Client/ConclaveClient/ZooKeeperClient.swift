@@ -106,7 +106,7 @@ public final class ZooKeeperClient: Sendable {
             case .connected, .reconnected, .readOnly: return
             case .connecting, .suspended: continue
             case .expired, .closed, .authenticationFailed:
-                await driver.untilHeard()
+                await driver.waitUntilDelivered()
                 throw driver.overError(attempted: attempted, path: nil)
             }
         }

@@ -27,5 +27,5 @@ package final class EventDispatcher<Event: Sendable>: Sendable {
     package func finish() { events.finish() }
 
     /// Returns when the listener has handled every event reported before ``finish()``. Ignores cancellation.
-    package func untilHeard() async { await task.value }
+    package func waitUntilDelivered() async { await task.value }
 }

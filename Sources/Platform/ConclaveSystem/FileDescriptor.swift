@@ -116,7 +116,7 @@ package struct FileDescriptor: RawRepresentable, Hashable, Sendable {
     /// and sockets would get these numbers, and messages for the user would be written to them.
     ///
     /// Input is opened for writing and output for reading, so that using them still fails.
-    package static func holdStandard() {
+    package static func reserveStandardStreams() {
         for standard in [standardInput, standardOutput, standardError] where fcntl(standard.rawValue, F_GETFD) < 0 {
             _ = open("/dev/null", (standard == standardInput ? O_WRONLY : O_RDONLY) | O_CLOEXEC)
         }

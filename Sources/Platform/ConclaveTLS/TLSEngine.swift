@@ -70,7 +70,7 @@ package final class TLSEngine {
     ///
     /// - Returns: whether the handshake is complete. Application data that arrived with it is returned by the next call
     ///   of ``open(_:records:)``.
-    package func shake(_ bytes: Span<UInt8>, records: inout [UInt8]) throws(SecurityError) -> Bool {
+    package func continueHandshake(_ bytes: Span<UInt8>, records: inout [UInt8]) throws(SecurityError) -> Bool {
         let result = run(bytes, &records) {
             let result = library.SSL_do_handshake(connection)
             if result == 1 { unread = Array(buffers.incoming) }

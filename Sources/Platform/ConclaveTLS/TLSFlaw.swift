@@ -52,7 +52,7 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
         if let own = context.own {
             finder.checkDatesAndUses(of: own.certificate)
             if context.settings.uses.contains(.server) { finder.tryHandshake() }
-            if let hosts = context.settings.peersExpect { finder.verifyAsPeersDo(own, hosts) }
+            if let hosts = context.settings.hostsExpectedByPeers { finder.verifyAsPeersDo(own, hosts) }
         }
         finder.checkTrust()
         return finder.flaws
@@ -75,7 +75,7 @@ private struct FlawFinder {
         if now < certificate.start { add(.notYetValid, "\(own) is not valid before \(certificate.start)") }
         if certificate.end < now { add(.expired, "\(own) expired on \(certificate.end)") }
         for use in settings.uses where !certificate.allows(use) {
-            let isDialling = use == .client && settings.peersExpect != nil
+            let isDialling = use == .client && settings.hostsExpectedByPeers != nil
             let advice =
                 isDialling ? "; conclave.ssl.quorum.clientKeyStore.location can name a separate client certificate" : ""
             add(.wrongUse(use), "\(own) is not for use as a \(use) (extended key usage)\(advice)")
@@ -89,8 +89,8 @@ private struct FlawFinder {
             let client = try TLSEngine(context, .dialling(host: "localhost", port: 0), trust: nil)
             let server = try TLSEngine(context, .accepting, trust: nil)
             var (hello, answer) = ([UInt8](), [UInt8]())
-            _ = try client.shake(Span(), records: &hello)
-            _ = try server.shake(hello.span, records: &answer)
+            _ = try client.continueHandshake(Span(), records: &hello)
+            _ = try server.continueHandshake(hello.span, records: &answer)
         } catch {
             add(.noHandshake, "\(own) fits no allowed version and cipher suite, so every handshake fails: \(error)")
         }

@@ -37,7 +37,7 @@ package struct TLSSettings: Hashable, Sendable {
     package var uses: [Certificate.Use] = []
     /// Set only for connections between servers, which verify each other by the same rules. This server's certificate
     /// must name one of these hosts. The list is empty if the other servers do not verify host names.
-    package var peersExpect: [String]?
+    package var hostsExpectedByPeers: [String]?
 
     package init() {}
 

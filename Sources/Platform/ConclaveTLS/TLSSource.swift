@@ -109,7 +109,7 @@ package final class TLSSource: Sendable {
 
     /// Runs ``refresh(at:)`` on another thread, because a disk may stall. Does nothing while an earlier call is still
     /// running.
-    package func refreshAside(_ completion: @escaping @Sendable (Change) -> Void = { _ in }) {
+    package func refreshInBackground(_ completion: @escaping @Sendable (Change) -> Void = { _ in }) {
         guard !isRefreshing.exchange(true, ordering: .acquiring) else { return }
         do {
             _ = try ThreadHandle(name: "conclave-keys") { [self] in

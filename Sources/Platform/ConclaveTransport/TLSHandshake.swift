@@ -87,7 +87,7 @@ package final class TLSHandshake {
                 engine = try TLSEngine(context, role)
                 startTimer()
             }
-            if let engine, !isComplete { isComplete = try engine.shake(bytes.span, records: &records) }
+            if let engine, !isComplete { isComplete = try engine.continueHandshake(bytes.span, records: &records) }
         } catch {
             return fail(error)
         }

@@ -86,7 +86,7 @@ public final class ZooKeeperServer: Sendable {
         case .failure(let error):
             temporary?.remove()
             seams.log.finish()
-            await seams.log.untilHeard()
+            await seams.log.waitUntilDelivered()
             throw error
         }
     }
@@ -165,7 +165,7 @@ public final class ZooKeeperServer: Sendable {
             // The storage threads have already reported their end, so this join blocks only briefly.
             worker.join()
             temporary?.remove()
-            await log.untilHeard()
+            await log.waitUntilDelivered()
         }
     }
 }

@@ -87,6 +87,7 @@ struct EventTests {
     @Test("Where nobody listens each attempt is told with its reason, then that no server could be reached")
     func unreachable() async throws {
         let port = try ReservedPort()
+        port.lend()
         let recorder = ClientRecorder()
         var options = recorder.options
         options.connectTimeout = .milliseconds(200)

@@ -49,6 +49,8 @@ final class FakeServer: Sendable {
 
     /// Refuses new connections and ends the others.
     func stop() {
+        // Darwin cannot shut down a listening socket, so new connections are closed as they arrive.
+        refuse(true)
         listener.shutDown()
         for peer in kept.withLock({ $0 }) { peer.cut() }
     }

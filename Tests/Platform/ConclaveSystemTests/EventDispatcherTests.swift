@@ -22,7 +22,7 @@ struct EventDispatcherTests {
         permits.send(())
         dispatcher.finish()
         dispatcher.tell(-1)
-        await dispatcher.untilHeard()
+        await dispatcher.waitUntilDelivered()
         #expect(heard.values == [0] + Array((1 + beyond)...(limit + beyond)))
     }
 }

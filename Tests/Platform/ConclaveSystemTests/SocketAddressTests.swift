@@ -84,7 +84,7 @@ import Testing
     @Test("The resolver answers aside", .live)
     func resolverAside() async throws {
         let result: Result<[SocketAddress], Resolver.Failure> = try await awaitCallback { finish in
-            Resolver.resolveAside(host: "localhost", port: 1) { finish($0) }
+            Resolver.resolveInBackground(host: "localhost", port: 1) { finish($0) }
         }
         #expect((try? result.get().isEmpty) == false)
     }

@@ -58,7 +58,7 @@ struct RevocationTests {
 
     @Test("A list that is not valid yet lets nobody in, and a reload keeps the current list beside it")
     func earlyList() throws {
-        let source = try peer { $0.peersExpect = nil }
+        let source = try peer { $0.hostsExpectedByPeers = nil }
         let alice = try root.issue("alice")
         let early = try root.key.revocationList(of: [], at: now.adding(days: 5))
         try root.folder.write("ca.pem", root.key.certificatePEM + early)
@@ -80,7 +80,7 @@ struct RevocationTests {
     private func peer(_ change: (inout TLSSettings) -> Void = { _ in }) throws -> TLSSource {
         try root.revoke()
         let context = try root.context(root.issue("own", hosts: ["zk1"])) {
-            ($0.uses, $0.peersExpect, $0.checksRevocation) = ([.server, .client], ["zk1"], true)
+            ($0.uses, $0.hostsExpectedByPeers, $0.checksRevocation) = ([.server, .client], ["zk1"], true)
             change(&$0)
         }
         return try TLSSource(context.settings)
@@ -119,7 +119,7 @@ struct RevocationTests {
 
     @Test("A list counts only with the signature of its CA, and one that is lost or forged replaces none")
     func signatures() throws {
-        let source = try peer { $0.peersExpect = nil }
+        let source = try peer { $0.hostsExpectedByPeers = nil }
         let (alice, forger) = (try root.issue("alice"), try Authority())
         let victim = try CertifiedKey(file: alice).certificate
         let forged = try RevocationList.der(of: root.key.certificate, revoking: [victim], after: [], at: now) { _ in [1]

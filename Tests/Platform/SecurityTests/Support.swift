@@ -146,7 +146,7 @@ struct EnginePair {
             guard failure.isEmpty else { return }
             do {
                 let rest = isOpen ? bytes : []
-                if !isOpen { isOpen = try engine.shake(bytes.span, records: &records) }
+                if !isOpen { isOpen = try engine.continueHandshake(bytes.span, records: &records) }
                 if isOpen { plaintext += try engine.open(rest.span, records: &records) }
             } catch {
                 failure = error.description

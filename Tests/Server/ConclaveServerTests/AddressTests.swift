@@ -57,6 +57,7 @@ struct AddressTests {
         arguments: [["127.0.0.1", "localhost"], ["0.0.0.0", "localhost"]])
     func sameAddress(hosts: [String]) throws {
         let ports = try (0..<2).map { _ in try ReservedPort() }
+        for port in ports { port.lend() }
         defer { withExtendedLifetime(ports) {} }
         let me = EnsembleMember(
             id: ServerID(rawValue: 1),

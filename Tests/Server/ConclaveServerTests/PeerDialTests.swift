@@ -52,6 +52,7 @@ struct PeerDialTests {
     @Test("Where every address refuses, or none may be dialled, the answer comes at once")
     func refused() async throws {
         let free = try (0..<2).map { _ in try ReservedPort() }
+        for port in free { port.lend() }
         #expect(try await dial(free.map(\.number)) == nil)
         #expect(try await dial([]) == nil)
         let listener = try Socket.listen(on: .loopback(port: 0))

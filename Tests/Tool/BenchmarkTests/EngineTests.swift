@@ -131,6 +131,7 @@ struct EngineTests {
     @Test("Nobody at the address is said to be nobody")
     func nobody() throws {
         let port = try ReservedPort()
+        port.lend()
         #expect(throws: (any Error).self) { try Probe.openSession(at: .loopback(port: port.number)) }
     }
 

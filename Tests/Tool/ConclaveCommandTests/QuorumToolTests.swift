@@ -97,7 +97,7 @@ struct QuorumToolTests {
         #expect(!FileManager.default.fileExists(atPath: String(directory)))
     }
 
-    @Test("No server outlives the tool, however it ends", .enabled(if: isLinux))
+    @Test("No server outlives the tool, however it ends")
     func orphans() async throws {
         let executable = ToolFixture.executable
         let pipe = try FileDescriptor.pipe()

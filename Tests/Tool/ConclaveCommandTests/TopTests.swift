@@ -88,6 +88,7 @@ import Testing
                 result.status == 0 && result.output.contains("standalone") && result.output.contains(/locks +1 +1 +0/))
         }
         let unused = try ReservedPort(0)
+        unused.lend()
         #expect(await ToolFixture(server: "127.0.0.1:\(unused.number)").run("top").status == ExitCode.unreachable)
         withExtendedLifetime(unused) {}
     }

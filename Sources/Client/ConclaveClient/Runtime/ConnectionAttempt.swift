@@ -34,7 +34,7 @@ final class ConnectionAttempt {
                     case .open(let socket, let engine): completion(.open(socket, engine))
                     case .left: completion(.failed("the server closed the connection"))
                     case .failed(let error):
-                        tls.refreshAside()
+                        tls.refreshInBackground()
                         completion(.failed(error.description))
                     }
                 }

@@ -63,7 +63,7 @@ final class SocketLink: ReadinessHandler {
     private func lost(_ reason: String) {
         // In TLS 1.3, the server checks the client's certificate after the client has finished its handshake. An early
         // close may therefore be a rejection, so reload the files in case the certificate has been renewed.
-        if !isAccepted { driver.tls?.refreshAside() }
+        if !isAccepted { driver.tls?.refreshInBackground() }
         runtime.disconnect(number)
         driver.lost(number, reason)
     }

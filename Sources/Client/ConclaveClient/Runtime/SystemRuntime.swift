@@ -66,7 +66,7 @@ package final class SystemRuntime: ClientRuntime {
     package var turn: Instant { loop.now }
 
     package func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
-        Resolver.resolveAside(host: host.host, port: host.port) { result in
+        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
             self.loop.submit {
                 switch result {
                 case .success(let addresses):
@@ -118,7 +118,7 @@ package final class SystemRuntime: ClientRuntime {
     }
 
     package func probe(_ host: HostAddress, for driver: SessionDriver) {
-        Resolver.resolveAside(host: host.host, port: host.port) { result in
+        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
             self.loop.submit {
                 guard case .success(let addresses) = result, let address = addresses.first else {
                     return driver.probed(host, hasQuorum: false)
@@ -137,7 +137,7 @@ package final class SystemRuntime: ClientRuntime {
     package func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
         guard let (present, name) = state.present else { return }
         guard let host else { return check(id, present, name, countsClose: true, for: driver) }
-        Resolver.resolveAside(host: host.host, port: host.port) { result in
+        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
             // Treat a name that cannot be resolved like a server that does not respond.
             let others = ((try? result.get()) ?? []).filter { $0 != present }.prefix(Self.checkedAddresses)
             self.loop.submit {

@@ -10,11 +10,11 @@ extension SessionDriver {
     package func close() async {
         closeInBackground()
         await isOver.outcome()
-        await untilHeard()
+        await waitUntilDelivered()
     }
 
     /// Waits until the instruments have received all events. Call this only after the session has ended.
-    func untilHeard() async { await dispatcher?.untilHeard() }
+    func waitUntilDelivered() async { await dispatcher?.waitUntilDelivered() }
 
     func closeInBackground() {
         runtime.submit {

@@ -4,7 +4,7 @@ import ConclaveLibC
 extension FileDisk {
     /// Sets a directory's mode to 0700, so that only its owner has access.
     /// - Returns: `false` if another user owns the directory, or its file system has no permissions.
-    package func closeToOthers(_ directory: String) -> Bool { chmod(directory, 0o700) == 0 }
+    package func restrictToOwner(_ directory: String) -> Bool { chmod(directory, 0o700) == 0 }
 
     /// Whether every user of the machine may enter a directory and all of its ancestors.
     package func isOpenToOthers(_ directory: String) -> Bool {

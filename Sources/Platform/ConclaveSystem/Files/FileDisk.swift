@@ -19,12 +19,12 @@ package struct FileDisk: Disk, Sendable {
     /// cache, which is much faster. On other systems this has no effect.
     package let isTemporary: Bool
     /// Whether a requested directory is created with mode 0700. Missing parent directories still get mode 0755.
-    package let closesFolders: Bool
+    package let createsPrivateFolders: Bool
 
-    package init(reservesOnlyWithRoom: Bool = false, isTemporary: Bool = false, closesFolders: Bool = false) {
+    package init(reservesOnlyWithRoom: Bool = false, isTemporary: Bool = false, createsPrivateFolders: Bool = false) {
         self.reservesOnlyWithRoom = reservesOnlyWithRoom
         self.isTemporary = isTemporary
-        self.closesFolders = closesFolders
+        self.createsPrivateFolders = createsPrivateFolders
     }
 
     // MARK: Folders
@@ -52,7 +52,7 @@ package struct FileDisk: Disk, Sendable {
 
     /// Creates a directory and any missing parents.
     package mutating func createDirectory(_ directory: String) throws(DiskError) {
-        try createDirectory(directory, mode: closesFolders ? 0o700 : 0o755)
+        try createDirectory(directory, mode: createsPrivateFolders ? 0o700 : 0o755)
     }
 
     private func createDirectory(_ directory: String, mode: mode_t) throws(DiskError) {

@@ -9,7 +9,7 @@ package enum ExitStatus: Equatable, Sendable {
 
 /// A child process that a dedicated thread starts and waits for.
 ///
-/// Linux sends the parent-death signal (``ParentProcess/endWithIt(by:)``) when the starting thread ends, so that thread
+/// Linux sends the parent-death signal (``ParentProcess/signalOnExit(with:)``) when the starting thread ends, so that thread
 /// must live as long as the child.
 ///
 /// The child inherits standard input, output and error and the working directory, but no descriptor that Conclave

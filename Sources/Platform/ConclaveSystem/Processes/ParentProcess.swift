@@ -8,7 +8,7 @@ package enum ParentProcess {
 
     /// Asks Linux to send this process a signal when the thread that started it ends (PR_SET_PDEATHSIG). The setting
     /// survives execve(2), unless the new program changes its user. Does nothing on other systems.
-    package static func endWithIt(by signal: Signal) {
+    package static func signalOnExit(with signal: Signal) {
         #if os(Linux)
         _ = conclave_end_with_parent(signal.rawValue)
         #endif

@@ -46,7 +46,7 @@ package enum Resolver {
 
     /// Runs ``resolve(host:port:)`` on a new thread, and calls `completion` once on that thread. For a numeric address,
     /// or if the thread cannot start, `completion` is called before this function returns.
-    package static func resolveAside(
+    package static func resolveInBackground(
         host: String, port: UInt16, completion: @escaping @Sendable (Result<[SocketAddress], Failure>) -> Void
     ) {
         if let number = SocketAddress(host: host, port: port) { return completion(.success([number])) }

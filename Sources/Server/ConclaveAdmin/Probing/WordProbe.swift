@@ -37,7 +37,7 @@ package final class WordProbe: ConnectionDelegate {
             probe.timer = nil
             probe.end(.failed("no answer within \(timeoutMilliseconds) ms"))
         }
-        Resolver.resolveAside(host: host, port: port) { [confined = LoopConfined(probe, on: loop)] result in
+        Resolver.resolveInBackground(host: host, port: port) { [confined = LoopConfined(probe, on: loop)] result in
             loop.submit { confined.withValue { $0.resolved(result) } }
         }
     }
@@ -81,7 +81,7 @@ package final class WordProbe: ConnectionDelegate {
     private func connected(_ socket: Socket, _ address: SocketAddress) {
         guard let tls else { return send(socket, nil) }
         // Reload changed TLS files in the background, so that the next probe uses them.
-        tls.refreshAside()
+        tls.refreshInBackground()
         TLSHandshake.dial(
             on: loop, socket, host: host, port: Int(address.port), tls.context, timeoutMilliseconds: timeoutMilliseconds
         ) { [self] outcome in

@@ -64,14 +64,14 @@ struct TLSKeys: Sendable {
         let (hosts, isAsked) = (
             hosts.filter { !HostText.isWildcard($0) }, accepting.clientAuthentication != .some(.none)
         )
-        accepting.peersExpect = accepting.verifiesHost ? hosts : []
+        accepting.hostsExpectedByPeers = accepting.verifiesHost ? hosts : []
         guard let key = clientKeyStore.file else {
             if isAsked { accepting.uses.append(.client) }
             return (accepting, nil)
         }
         var dialling = accepting
         (dialling.keyStore, dialling.certificateFile, dialling.uses) = (key, clientCertificateFile, [.client])
-        dialling.peersExpect = try verifiesDialler() ? hosts : []
+        dialling.hostsExpectedByPeers = try verifiesDialler() ? hosts : []
         return (accepting, dialling)
     }
 

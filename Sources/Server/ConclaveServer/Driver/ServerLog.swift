@@ -15,5 +15,5 @@ struct ServerLog: Sendable {
     func finish() { dispatcher?.finish() }
 
     /// Waits until the handler has received every event.
-    func untilHeard() async { await dispatcher?.untilHeard() }
+    func waitUntilDelivered() async { await dispatcher?.waitUntilDelivered() }
 }

@@ -55,7 +55,7 @@ final class PeerDial {
         for (host, port) in hosts {
             guard let port = UInt16(exactly: port) else { continue }
             unresolvedCount += 1
-            Resolver.resolveAside(host: host, port: port) { result in
+            Resolver.resolveInBackground(host: host, port: port) { result in
                 loop.submit { dial.withValue { $0.resolved(host, result) } }
             }
         }

@@ -73,7 +73,7 @@ final class SecurityWatch {
     }
 
     private func refresh(_ index: Int) {
-        certificates[index].store.source.refreshAside { [loop, confined = LoopConfined(self, on: loop)] change in
+        certificates[index].store.source.refreshInBackground { [loop, confined = LoopConfined(self, on: loop)] change in
             if change != .none { loop.submit { confined.withValue { $0.changed(index, change) } } }
         }
     }

@@ -29,7 +29,7 @@ struct OpenedData {
     ) throws(ZooKeeperError) -> OpenedData {
         let start = SystemClock.now()
         // Skip preallocation on a nearly full disk, so that the log keeps working while single transactions still fit.
-        var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, closesFolders: true)
+        var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, createsPrivateFolders: true)
         var locks: [DirectoryLock] = []
         do {
             for directory in Set([configuration.dataDirectory, configuration.logDirectory]).sorted() {

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// A slab allocator for the names and data of nodes. It cuts blocks of 64 size classes from pages, and stores larger
 /// values in separate arrays.
 ///

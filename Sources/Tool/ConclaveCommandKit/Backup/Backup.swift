@@ -23,7 +23,7 @@ package final class Backup {
         _ = try folder.prepare(tolerating: tolerated)
         lock = try Self.lock(path, against: "another backup")
         let isNew = try !folder.prepare(tolerating: tolerated)
-        warnings = isNew && !FileDisk().closeToOthers(path) ? ["\(path) could not be made private to this user"] : []
+        warnings = isNew && !FileDisk().restrictToOwner(path) ? ["\(path) could not be made private to this user"] : []
         var own = BackupFolder(path, disk: BackupDisk())
         if isNew { try own.publish(BackupCatalog()) }
         remote = origin.remote

@@ -16,10 +16,10 @@ struct BackupDisk: Disk {
     /// If set, every listing, existence check and read goes to this server instead of the local disk.
     private let remote: RemoteFiles?
 
-    /// - Parameter closesFolders: see ``FileDisk/closesFolders``.
-    init(reading remote: RemoteFiles? = nil, closesFolders: Bool = false) {
+    /// - Parameter createsPrivateFolders: see ``FileDisk/createsPrivateFolders``.
+    init(reading remote: RemoteFiles? = nil, createsPrivateFolders: Bool = false) {
         self.remote = remote
-        disk = FileDisk(closesFolders: closesFolders)
+        disk = FileDisk(createsPrivateFolders: createsPrivateFolders)
     }
 
     // MARK: Reading

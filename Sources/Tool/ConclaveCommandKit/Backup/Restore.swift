@@ -46,7 +46,7 @@ package struct Restore {
     /// - Parameter approve: Receives the report before anything is written, and returns whether to continue.
     package mutating func run(_ order: RestoreOptions, approve: (RestoreReport) throws -> Bool) throws -> RestoreReport
     {
-        let disk = BackupDisk(closesFolders: true)
+        let disk = BackupDisk(createsPrivateFolders: true)
         var reader = try BackupReader(folder, checksDigests: checksDigests)
         for target in targets { try target.checkIsFree(on: disk) }
         let before = try folder.record()

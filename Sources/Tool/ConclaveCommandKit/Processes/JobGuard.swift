@@ -111,7 +111,7 @@ private final class GuardedJob {
                 + [SIGTSTP, SIGTTIN, SIGTTOU, SIGALRM].map(Signal.init(rawValue:)))
         ThreadHandle.nameCurrent(JobGuard.name)
         // A guard that has been stopped must wake up when the tool dies.
-        ParentProcess.endWithIt(by: .resume)
+        ParentProcess.signalOnExit(with: .resume)
         let adoptsOrphans = ParentProcess.adoptOrphans()
         do {
             command = try Self.start(spawn)

@@ -10,7 +10,7 @@ package enum ToolProcess {
 
     /// Runs what the command line asks for and ends the process.
     package static func run() async -> Never {
-        FileDescriptor.holdStandard()
+        FileDescriptor.reserveStandardStreams()
         let arguments = ProcessEnvironment.arguments
         guard !arguments.isEmpty else {
             // If the message cannot be written, the exit status still reports the failure.

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// What happened, line by line, for a person who replays a seed. Runs that are only counted have none.
 package struct Trace: Sendable {
     package private(set) var lines: [String] = []

@@ -44,7 +44,7 @@ package struct LoadedConfiguration: Sendable {
     package func storeID() throws(ZooKeeperError) {
         guard let newID else { return }
         do throws(DiskError) {
-            var disk = FileDisk(closesFolders: true)
+            var disk = FileDisk(createsPrivateFolders: true)
             if configuration.createsDirectories { try disk.createDirectory(configuration.dataDirectory) }
             try ConfigurationFiles.publish(Array("\(newID)\n".utf8), to: configuration.idPath)
         } catch {

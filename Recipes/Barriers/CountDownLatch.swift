@@ -112,9 +112,9 @@ public struct CountDownLatch: Sendable {
                     // Another client has opened the latch.
                     case .badVersion: return 0
                     case .noNode: try await attempt.make(path, Array(String(count).utf8))
-                    case .dataInconsistency:
-                        // The path belongs to another recipe. Remove the child just created, or it would stay there
-                        // forever.
+                    case .dataInconsistency, .badArguments:
+                        // The path belongs to another recipe, or to a latch with a different count. Remove the child
+                        // just created, because a rejected call must not keep counting.
                         if isMade, let node { attempt.removePersistent(node) }
                         throw error
                     default: try await attempt.recover(from: error)

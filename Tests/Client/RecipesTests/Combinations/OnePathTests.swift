@@ -144,6 +144,18 @@ struct OnePathTests {
         }
     }
 
+    @Test("A count-down with the wrong count is refused and taken back")
+    func wrongLatchCount() async throws {
+        try await withLive { live in
+            let client = try await live.connect()
+            try await CountDownLatch(client, at: live.path, count: 3).countDown(as: "first")
+            let mistaken = CountDownLatch(client, at: live.path, count: 5)
+            #expect(await refusal { try await mistaken.countDown(as: "second") }?.code == .badArguments)
+            await client.cleaner.waitUntilIdle()
+            #expect(try await live.names(with: client) == ["first"])
+        }
+    }
+
     @Test("A registration does not replace a value of its name")
     func registrationAtAValue() async throws {
         try await Live.run { live in

@@ -102,7 +102,7 @@ struct Member: Sendable {
             !lineage.isSuperseded
         else { return }
         serve(as: .readOnly, in: nil)
-        actions.log(.warning, "serves read-only: there is no leader")
+        actions.log(.warning, "entering read-only mode because there is no leader")
         actions.append(.roleChanged(.readOnly))
     }
 
@@ -273,7 +273,7 @@ struct Member: Sendable {
         lineage.isTreeCorrupt = true
         log.requireReload()
         candidacy.standAside(until: now.advanced(byMilliseconds: options.syncMilliseconds))
-        return "serves no longer: digest mismatch in its tree"
+        return "stopped serving: digest mismatch in the tree"
     }
 
     /// Whether `other`, a server with a different history id, is a voter while this server has no quorum.
@@ -308,7 +308,7 @@ struct Member: Sendable {
         if data.needsHistory {
             elector.awaitHistory()
             let text =
-                "has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
+                "this server has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
             actions.log(.warning, text + data.acceptLossCommand)
         }
     }

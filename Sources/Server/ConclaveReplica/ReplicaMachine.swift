@@ -268,7 +268,7 @@ package struct ReplicaMachine: Sendable {
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
-            leave("serves no longer: the history of server \(server) has replaced the history of this server")
+            leave("stopped serving: the history of server \(server) has replaced the history of this server")
         case .repair(let message, let server): healing.received(message, from: server, &member)
         case .lookingSeen(let server):
             let delay = 3 * member.elector.roundTripMilliseconds + member.diskAllowanceMilliseconds
@@ -284,7 +284,7 @@ package struct ReplicaMachine: Sendable {
         if port == .quorum ? role.phase == .leading : role.learning?.value.relay != nil {
             role.withLearners { $0.accept(link, now: now) }
         } else if port == .observers {
-            member.close(link, "this server follows nobody")
+            member.close(link, "this server is not a follower")
         } else if role.phase == .learning
             ? member.membership.pending != nil : role.phase == .looking || role.phase == .settling
         {
@@ -366,7 +366,7 @@ package struct ReplicaMachine: Sendable {
             guard member.stored(report, serial: serial) else { return }
             member.log.installedSnapshot()
             if member.lineage.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
-                member.actions.log(.info, "has replaced its tree with the leader's", .healed)
+                member.actions.log(.info, "this server has replaced its tree with the leader's", .healed)
             }
             role.asLearner { $0.machine.snapshotWritten(now: now) }
         case .historyRead(let link, let proposals):
@@ -468,7 +468,7 @@ package struct ReplicaMachine: Sendable {
     }
 
     private mutating func beginLooking() {
-        member.actions.log(.info, "looks for a leader", .looking)
+        member.actions.log(.info, "starting an election", .looking)
         member.server.metrics.beganLooking(now: member.now)
         look()
     }
@@ -491,7 +491,7 @@ package struct ReplicaMachine: Sendable {
             member.serveReadOnly()
         }
         if member.candidacy.isElected, let reason = member.checkHealth() {
-            member.actions.log(.warning, "does not lead although it was elected: " + reason)
+            member.actions.log(.warning, "this server does not lead although it was elected: " + reason)
             member.earlyLinks.close(&member.actions)
             look()
             member.candidacy.ended(now: now)

@@ -126,7 +126,7 @@ def check_views():
         follower = ensemble[sum(others) - leader]
         client = populate(follower)
         browser.open(f"http://127.0.0.1:{follower.admin}/console")
-        browser.sees(f"Server {leader} leads", "leader\t0x", "unreachable", "follows no longer", "Writes")
+        browser.sees(f"Server {leader} leads", "leader\t0x", "unreachable", "stopped following the leader", "Writes")
         judge(browser, "ensemble")
         visit_recipes(browser)
         visit_tree(browser, client)

@@ -185,7 +185,7 @@ struct LineageTests {
         try ring.write(5...5)
         ring.advance(milliseconds: 2_000)
         #expect(
-            ring.hasSaid(1, "serves no longer: digest mismatch in its tree")
+            ring.hasSaid(1, "stopped serving: digest mismatch in the tree")
                 && ring.roles[0].suffix(2) == [.none, .follower])
         #expect(ring.allServe(1...5) && ring.nodes[0].tree.digest == ring.nodes[2].tree.digest)
     }

@@ -28,7 +28,7 @@ struct ServerEventTests {
         let next = try await quorum.untilLeader(otherThan: leader)
         try await quorum.untilServing()
         let loss = try #require(heard.values.first { $0.kind == .roleLost && $0.server == next })
-        #expect(loss.level == .warning && loss.message.hasPrefix("follows no longer: "))
+        #expect(loss.level == .warning && loss.message.hasPrefix("stopped following the leader: "))
         #expect(loss.description == "server \(next): \(loss.message)")
         let afterLoss = kinds(next).drop { $0 != .roleLost }
         #expect(afterLoss.dropFirst().first == .looking && afterLoss.contains(.leading))

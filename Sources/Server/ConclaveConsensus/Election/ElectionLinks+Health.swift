@@ -33,7 +33,7 @@ extension ElectionLinks {
         let (reply, differences) = monitor.received(pulse, from: server, now: now)
         if let reply { actions.append(.send(link, reply.frame)) }
         if !differences.isEmpty {
-            let text = "server \(server) has other settings: " + differences.joined(separator: "; ")
+            let text = "server \(server) has different settings: " + differences.joined(separator: "; ")
             actions.append(.log(ServerEvent(.warning, text)))
         }
         actions.append(.pulse(from: server))

@@ -79,7 +79,7 @@ extension ElectionMachine {
         else { return false }
         if !exchange(&peerHistories.hasLoggedListMismatch, with: true) {
             let text =
-                "does not follow server \(server), which lists itself as the only voter, because the other voters in this "
+                "this server does not follow server \(server), which lists itself as the only voter, because the other voters in this "
                 + "server's list could form a second ensemble. Give all servers the same list, and restart server \(server)"
             actions.append(.log(ServerEvent(.error, text, .cannotHeal)))
         }
@@ -110,7 +110,7 @@ extension ElectionMachine {
         if peerHistories.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
         if !isComing, peerHistories.furthest != .empty, !exchange(&peerHistories.hasLoggedWait, with: true) {
-            let text = "waits for the server that has a history up to \(peerHistories.furthest.zxid)"
+            let text = "waiting for the server that has transactions up to \(peerHistories.furthest.zxid)"
             actions.append(.log(ServerEvent(.warning, text)))
         }
         return false
@@ -141,7 +141,7 @@ extension ElectionMachine {
         guard isVoter(options.myID), now < end, let unheard else { return true }
         if isKnownUnreachable(unheard), !exchange(&peerHistories.hasLoggedWait, with: true) {
             let text =
-                "follows server \(leader) when server \(unheard) is back, or in \(end.milliseconds(since: now)) ms"
+                "this server will follow server \(leader) when server \(unheard) is back, or in \(end.milliseconds(since: now)) ms"
             actions.append(.log(ServerEvent(.info, text)))
         }
         return false

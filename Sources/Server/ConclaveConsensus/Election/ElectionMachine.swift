@@ -365,7 +365,9 @@ package struct ElectionMachine: Sendable {
             voted = voters.filter { $0 != options.myID && looking.ballots[$0]?.state == .looking }
             let duration = now.milliseconds(since: looking.startedAt)
             actions.append(
-                .log(ServerEvent(.info, "server \(vote.leader) leads, found in round \(round) after \(duration) ms")))
+                .log(
+                    ServerEvent(
+                        .info, "server \(vote.leader) was elected leader in round \(round) after \(duration) ms")))
         }
         self.round = round
         settledAt = now

@@ -295,7 +295,7 @@ package struct LearnerMachine: Sendable {
         case .sync: if phase == .serving { actions.append(.syncAnswered) }
         case .revalidate: if phase == .serving { receivedRevalidation(packet) }
         case .diff, .truncate, .snapshot, .leaderInfo:
-            end("server \(leader) sent \(packet.kind) in the middle of its history")
+            end("server \(leader) sent \(packet.kind) after synchronisation had begun")
         case .request, .ack, .followerInfo, .observerInfo, .ackEpoch:
             end("server \(leader) sent \(packet.kind), which only learners send")
         }
@@ -363,7 +363,7 @@ package struct LearnerMachine: Sendable {
             return end("server \(leader) was asked for a snapshot and sent \(packet.kind)")
         }
         guard packet.kind == .diff || packet.kind == .truncate || packet.kind == .snapshot else {
-            return end("server \(leader) began with \(packet.kind) instead of its history")
+            return end("server \(leader) began with \(packet.kind) instead of DIFF, TRUNC or SNAP")
         }
         guard preservesLocalHistory(from: packet) else { return }
         switch packet.kind {
@@ -371,7 +371,7 @@ package struct LearnerMachine: Sendable {
             guard zxid >= lastZxid, lastZxid >= .zero else {
                 return end("server \(leader) sent a DIFF to \(zxid), which does not continue from \(lastZxid)")
             }
-            log(.info, "server \(leader) sends what is missing from \(lastZxid) to \(zxid)")
+            log(.info, "server \(leader) sends the missing transactions from \(lastZxid) to \(zxid)")
             phase = .synchronising(through: zxid)
         case .truncate:
             guard zxid <= lastZxid else {
@@ -379,7 +379,7 @@ package struct LearnerMachine: Sendable {
             }
             log(
                 .warning,
-                "server \(leader) never had what follows \(zxid); truncating the log, which ends at \(lastZxid)")
+                "server \(leader) lacks the transactions after \(zxid); truncating the log, which ends at \(lastZxid)")
             phase = .truncating(to: zxid)
             actions.append(.truncate(to: zxid))
         default:
@@ -477,7 +477,9 @@ package struct LearnerMachine: Sendable {
             return end("server \(leader) sent NEWLEADER \(packet.zxid) in epoch \(epoch)")
         }
         guard backlog.received >= promised else {
-            return end("server \(leader) promised transactions up to \(promised), sent them up to \(backlog.received)")
+            return end(
+                "server \(leader) promised transactions up to \(promised), but sent them only up to \(backlog.received)"
+            )
         }
         if let reason = membership.announce(packet.data, into: &actions) { return end(reason) }
         if memoryIsStale {
@@ -632,7 +634,7 @@ package struct LearnerMachine: Sendable {
         guard zxid > backlog.committed else { return }
         guard let first = backlog.uncommitted.first, first.zxid == zxid else {
             let expected = backlog.uncommitted.first.map(\.zxid.description) ?? "none"
-            return end("server \(leader) committed \(zxid), the oldest proposal is \(expected)")
+            return end("server \(leader) committed \(zxid), but the oldest proposal is \(expected)")
         }
         if let held = backlog.commitFirst() {
             actions.append(.apply(held))

@@ -86,7 +86,7 @@ extension LinkCloseReason: CustomStringConvertible {
         case .unexpected(let kind): "a packet of kind \(kind.rawValue) was not expected here"
         case .tooManyLinks(let limit): "the limit of \(limit) connections is reached"
         case .replaced: "the server has another connection"
-        case .numberInUse(let server): "server \(server) is connected, and of a later release"
+        case .numberInUse(let server): "server \(server) is already connected with a newer protocol"
         case .onlyObservers: "only observers can follow a follower"
         case .isMyself: "duplicate server id: the peer has the same myid as this server"
         case .configurationIsNewer(let version):

@@ -766,7 +766,7 @@ package struct LeaderMachine: Sendable {
         guard phase == .gatheringEpochs, server != options.myID, quorum.configuration.isVoter(server), limit >= 0,
             now.milliseconds(since: started) - delayMilliseconds >= limit
         else { return }
-        stepDown("server \(server) looks for a leader again")
+        stepDown("server \(server) is still looking for a leader")
     }
 
     private var timeoutReason: String {

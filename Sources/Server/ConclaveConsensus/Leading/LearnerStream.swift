@@ -107,7 +107,7 @@ struct LearnerStream: Sendable {
     /// - Parameter end: `nil` if the learner has closed the connection.
     mutating func close(_ end: LinkCloseReason?, into actions: inout [LeaderAction]) {
         guard !exchange(&isClosed, with: true), let end else { return }
-        actions += [.close(link, end), .log(ServerEvent(.warning, "learner \(serverID): \(end)"))]
+        actions += [.close(link, end), .log(ServerEvent(.warning, "disconnecting learner \(serverID): \(end)"))]
     }
 
     // MARK: Catching up
@@ -189,7 +189,7 @@ struct LearnerStream: Sendable {
 
     private func open(_ kind: QuorumPacket.Kind, _ zxid: Zxid, _ source: Source, _ actions: inout [LeaderAction]) {
         actions.append(.send(link, QuorumPacket(kind, zxid: zxid, data: source.offer?.data).bytes))
-        actions.append(.log(ServerEvent(.info, "learner \(serverID): \(kind) at \(zxid)")))
+        actions.append(.log(ServerEvent(.info, "synchronising learner \(serverID): \(kind) at \(zxid)")))
     }
 
     private mutating func askForHistory(_ sync: HistorySync, _ source: Source, _ actions: inout [LeaderAction]) {

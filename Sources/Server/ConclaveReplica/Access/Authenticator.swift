@@ -103,7 +103,7 @@ struct Authenticator: Sendable {
             return connections.close(request.slot, .badRequest("an auth packet that cannot be decoded"))
         }
         guard let identities = proven(by: scheme, credential, on: connections[request.slot]) else {
-            return refuse(request, "it has proven no identity of the scheme \(scheme.prefix(40))", &connections)
+            return refuse(request, "authentication failed for the scheme \(scheme.prefix(40))", &connections)
         }
         guard grant(identities, request.slot, &connections) else {
             return refuse(request, tooManyIdentities, &connections)
@@ -256,7 +256,7 @@ struct Authenticator: Sendable {
     }
 
     private var tooManyIdentities: String {
-        "it proves identities of more than \(options.sizes.identityBytes) bytes together"
+        "its identities take more than \(options.sizes.identityBytes) bytes together"
     }
 
     /// Adds identities to a connection. Returns `false` if they would exceed the size limit.

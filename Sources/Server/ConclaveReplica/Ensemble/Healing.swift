@@ -62,13 +62,15 @@ struct Healing: Sendable {
     }
 
     mutating func healed(_ how: String, _ member: inout Member) {
-        member.actions.log(.info, how + ", and votes from now on", .healed)
+        member.actions.log(.info, "this server \(how), and votes from now on", .healed)
         become(.whole, &member)
     }
 
     mutating func beganHealing(aside: [String], _ member: inout Member) {
         become(.fetching, &member)
-        if !aside.isEmpty { member.actions.log(.warning, "has moved its files to \(aside.joined(separator: " and "))") }
+        if !aside.isEmpty {
+            member.actions.log(.warning, "this server has moved its files to \(aside.joined(separator: " and "))")
+        }
     }
 
     /// Marks a previously empty server as intact, now that it has stored an epoch.
@@ -117,7 +119,7 @@ struct Healing: Sendable {
                 .warning, "log repair failed with the entries from other servers: \(error.withoutAdvice)")
         }
         for warning in data.recovered.warnings { member.actions.log(.warning, warning) }
-        let text = "has repaired its log; entries fetched from other servers: \(entries.count)"
+        let text = "this server has repaired its log; entries fetched from other servers: \(entries.count)"
         member.actions.log(.info, text, .healed)
         member.log.savedAcceptedEpoch(data.epochs.accepted)
         member.log.savedCurrentEpoch(data.epochs.current)
@@ -134,7 +136,8 @@ struct Healing: Sendable {
         _ level: EventLevel, _ reason: String, or other: String = "", _ member: inout Member
     ) {
         member.actions.log(
-            level, "\(reason); it has no vote until \(other)the others have brought it up to date", .healing)
+            level, "this server \(reason); it cannot vote until \(other)the others have brought it up to date", .healing
+        )
         begin(member.options, member.soundness, now: member.now)
     }
 
@@ -164,7 +167,7 @@ struct Healing: Sendable {
         if now >= nextAlert {
             nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
             return .alert(
-                "cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
+                "this server cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
                     + "gone too, acknowledged writes may be lost. To go on without those, stop the server, run this and start it: "
                     + acceptLossCommand)
         }

@@ -128,7 +128,7 @@ struct Lineage: Sendable {
         guard alarm.met(rival, blocksElection: blocksElection, now: now), let own = claim.settledID else { return nil }
         return ServerEvent(
             .warning,
-            "cluster id mismatch: \(rival), and this one \(own) (\(last)): they do not vote together, and both keep their files"
+            "cluster id mismatch: \(rival), and this server has \(own) (\(last)): they do not vote together, and both keep their files"
         )
     }
 
@@ -148,7 +148,7 @@ struct Lineage: Sendable {
             } else {
                 "Start the servers that are down, or choose a history as docs/ClusterID.md describes. To join \(other), \(giveUp)"
             }
-        return ServerEvent(.error, "has no leader: \(sides). \(advice)", .cannotHeal)
+        return ServerEvent(.error, "this server has no leader: \(sides). \(advice)", .cannotHeal)
     }
 
     // MARK: The committed zxid
@@ -170,12 +170,12 @@ struct Lineage: Sendable {
         switch found {
         case .tail(let zxid):
             divergence = found.merged(with: divergence)
-            return ServerEvent(.info, "keeps the truncated transactions after \(zxid) in \(stored.keptIn)")
+            return ServerEvent(.info, "keeping the truncated transactions after \(zxid) in \(stored.keptIn)")
         case .everything(let reason):
             divergence = found
             return ServerEvent(
                 .error,
-                "\(reason); it takes the leader's tree, and keeps its own files in a new folder of \(stored.keptIn)",
+                "this server \(reason); it takes the leader's tree, and keeps its own files in a new folder of \(stored.keptIn)",
                 .healing)
         }
     }

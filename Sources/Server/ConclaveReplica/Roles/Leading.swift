@@ -6,7 +6,7 @@ import ConclaveWire
 
 /// The role of a leader: joins a ``LeaderMachine`` to clients, log and disk.
 struct Leading: Sendable {
-    private static let steppingDown = "stepping down, leads no longer: "
+    private static let steppingDown = "stepping down as leader: "
 
     var hub: LearnerHub
     private(set) var proposalSizes = ProposalSizes()
@@ -128,7 +128,7 @@ struct Leading: Sendable {
             member.updateLineage()
             member.serve(as: .leader, in: epoch)
             refreshView(&member)
-            member.actions.log(.info, "leads epoch \(epoch)", .leading)
+            member.actions.log(.info, "this server leads epoch \(epoch)", .leading)
             member.actions.append(.roleChanged(.leader))
         case .synchronised(let link, let id):
             member.server.metrics.synchronised(link)

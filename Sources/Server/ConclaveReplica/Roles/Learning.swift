@@ -150,7 +150,8 @@ struct Learning: Sendable {
         }
         if let deadline = relay?.machine.nextDeadline, now >= deadline { relay?.machine.tick(now: now) }
         guard now >= stallDeadline(member) else { return nil }
-        return "follows no longer: disk stall: a write has waited \(member.options.syncMilliseconds) ms for its sync"
+        return
+            "stopped following the leader: disk stall: a write has waited \(member.options.syncMilliseconds) ms for its sync"
     }
 
     /// The leader's history and epoch are durable. A pending reconfiguration from an older epoch that this leader does
@@ -278,7 +279,7 @@ struct Learning: Sendable {
         case .designated(let next): member.candidacy.designated = next
         case .lookAgain(let reason, let memoryIsStale):
             if memoryIsStale { member.log.requireReload() }
-            return "follows no longer: " + reason
+            return "stopped following the leader: " + reason
         case .log(let event): member.actions.append(.log(event))
         }
         return nil
@@ -317,7 +318,7 @@ struct Learning: Sendable {
         }
         member.recordSoleVoter()
         member.serve(as: role, in: epoch, leaderConfirmsSessions: machine.leaderConfirmsSessions)
-        member.actions.log(.info, "follows server \(machine.leader) in epoch \(epoch)", .following)
+        member.actions.log(.info, "this server follows server \(machine.leader) in epoch \(epoch)", .following)
         if member.options.observerPort != nil, role == .follower {
             let relaying = LeaderMachine(
                 relayingIn: epoch, confirmsSessions: machine.leaderConfirmsSessions, options: member.options,

@@ -161,7 +161,7 @@ public struct CommandChannel: Sendable {
         as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
-        try await run(as: name, startingAt: start, timeout: timeout, GracefulEnd(), handler)
+        try await run(as: name, startingAt: start, timeout: timeout, GracefulShutdown(), handler)
     }
 
     /// Executes the commands one by one until `end` returns. A command in progress is then finished and acknowledged,
@@ -171,11 +171,13 @@ public struct CommandChannel: Sendable {
         until end: @escaping @Sendable () async throws -> Void,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
-        try await GracefulEnd.run(at: end) { try await run(as: name, startingAt: start, timeout: timeout, $0, handler) }
+        try await GracefulShutdown.run(at: end) {
+            try await run(as: name, startingAt: start, timeout: timeout, $0, handler)
+        }
     }
 
     private func run(
-        as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulEnd,
+        as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulShutdown,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
         let (runtime, joined) = (sessions.runtime, OneShot<Void>())
@@ -200,7 +202,8 @@ public struct CommandChannel: Sendable {
     }
 
     private func follow(
-        as name: String, startingAt start: Start, timeout: Duration?, _ joined: OneShot<Void>, _ grace: GracefulEnd,
+        as name: String, startingAt start: Start, timeout: Duration?, _ joined: OneShot<Void>,
+        _ grace: GracefulShutdown,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
         try await online.withMembership(as: name, timeout: timeout) { _ in

@@ -7,7 +7,7 @@ import ConclaveCore
 /// ensemble may reuse zxids, which the timestamps reveal.
 package struct RevisionTracker: Sendable {
     /// How a read of the node compares with the previous read.
-    package enum Look: Hashable, Sendable {
+    package enum Comparison: Hashable, Sendable {
         /// The node still holds the same revision.
         case unchanged
         /// The node holds a new revision, and `skipped` revisions in between were never read.
@@ -19,7 +19,7 @@ package struct RevisionTracker: Sendable {
     package init() {}
 
     /// Records the `Stat` of a new read, and compares it with the previous one.
-    package mutating func look(_ stat: Stat) -> Look {
+    package mutating func observe(_ stat: Stat) -> Comparison {
         defer { last = stat }
         guard let last else { return .new(skipped: 0, recreated: false) }
         let isRewritten = last.mzxid == stat.mzxid && last.mtime != stat.mtime

@@ -32,7 +32,7 @@ extension SharedConfiguration {
     public func follow(
         as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
-        try await follow(as: subscriber, GracefulEnd(), apply)
+        try await follow(as: subscriber, GracefulShutdown(), apply)
     }
 
     /// Applies and acknowledges each new revision until `end` returns. A revision in progress is then finished, and
@@ -41,13 +41,13 @@ extension SharedConfiguration {
         as subscriber: String, until end: @escaping @Sendable () async throws -> Void,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws {
-        try await GracefulEnd.run(at: end) { grace in
+        try await GracefulShutdown.run(at: end) { grace in
             try await follow(as: subscriber, grace) { try await apply($0) }
         }
     }
 
     private func follow(
-        as subscriber: String, _ grace: GracefulEnd, _ apply: (ConfigurationRevision<Value>) async throws -> Void
+        as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
         try check(subscriber)
         var steps = updates.makeAsyncIterator()
@@ -70,7 +70,7 @@ extension SharedConfiguration {
     /// Applies a revision and returns the acknowledgement to store. Throws only if cancellation or shutdown interrupted
     /// `apply`.
     private func answer(
-        of subscriber: String, to revision: ConfigurationRevision<Value>, _ grace: GracefulEnd,
+        of subscriber: String, to revision: ConfigurationRevision<Value>, _ grace: GracefulShutdown,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(CancellationError) -> ConfigurationAcknowledgement {
         var refusal: String?

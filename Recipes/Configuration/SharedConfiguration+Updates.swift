@@ -112,7 +112,7 @@ extension SharedConfiguration {
             /// invalid revisions.
             private mutating func newRevision(_ node: NodeData) -> ConfigurationRevision<Value>? {
                 guard !configuration.isVacant(node) else { return nil }
-                guard case .new(let missed, let isNewNode) = tracker.look(node.stat) else { return nil }
+                guard case .new(let missed, let isNewNode) = tracker.observe(node.stat) else { return nil }
                 skipped += missed
                 if isNewNode { recreated = true }
                 guard let value = try? configuration.value(of: node.bytes) else {

@@ -46,7 +46,7 @@ extension MasterElection {
                     do {
                         if let change { _ = try await change.fired() }
                         change = nil
-                        let leader = try await look()
+                        let leader = try await readAndWatch()
                         if let last, last?.token == leader?.token, last?.identity == leader?.identity { continue }
                         last = .some(leader)
                         return .some(leader)
@@ -65,9 +65,9 @@ extension MasterElection {
             }
 
             /// Reads the current leader, and sets a watch that fires when the leader may have changed.
-            private mutating func look() async throws(ZooKeeperError) -> Contender? {
+            private mutating func readAndWatch() async throws(ZooKeeperError) -> Contender? {
                 let client = following.client
-                if let firstCome { return try await look(at: firstCome) }
+                if let firstCome { return try await readAndWatch(at: firstCome) }
                 while true {
                     let names: [String]
                     do {
@@ -96,14 +96,14 @@ extension MasterElection {
                             continue
                         }
                     }
-                    if let leader = try await look(atLeader: contenders.node(first.text)) { return leader }
+                    if let leader = try await readAndWatch(atLeader: contenders.node(first.text)) { return leader }
                 }
             }
 
             /// Reads and watches the single node of a first-come election. If it is missing, watches for its creation.
-            private mutating func look(at firstCome: FirstComeLock) async throws(ZooKeeperError) -> Contender? {
+            private mutating func readAndWatch(at firstCome: FirstComeLock) async throws(ZooKeeperError) -> Contender? {
                 while true {
-                    if let leader = try await look(atLeader: firstCome.lockPath) { return leader }
+                    if let leader = try await readAndWatch(atLeader: firstCome.lockPath) { return leader }
                     let (stat, created) = try await following.client.watchExists(firstCome.lockPath)
                     guard stat == nil else { continue }
                     change = created
@@ -112,7 +112,7 @@ extension MasterElection {
             }
 
             /// Reads a leader's node and arms a watch on it; `nil` if it has gone.
-            private mutating func look(atLeader path: String) async throws(ZooKeeperError) -> Contender? {
+            private mutating func readAndWatch(atLeader path: String) async throws(ZooKeeperError) -> Contender? {
                 do {
                     let (node, watch) = try await following.client.watchData(at: path)
                     change = watch

@@ -93,7 +93,7 @@ public struct MasterElection: Sendable {
         until end: @escaping @Sendable () async throws -> Void,
         _ body: (LeadershipTerm) async throws -> NextStep
     ) async throws {
-        try await GracefulEnd.run(at: end) { grace in
+        try await GracefulShutdown.run(at: end) { grace in
             try await run { term in try await grace.during(on: term.hold.client) { try await body(term) } }
         }
     }
@@ -124,7 +124,7 @@ public struct MasterElection: Sendable {
     }
 
     private func hold(
-        patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil
+        patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
         if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "election") }
         return try await contenders.acquire(

@@ -97,7 +97,7 @@ public struct Singleton: Sendable {
         until end: @escaping @Sendable () async throws -> Void,
         _ service: (LeadershipTerm) async throws -> Void
     ) async throws {
-        try await GracefulEnd.run(at: end) { grace in
+        try await GracefulShutdown.run(at: end) { grace in
             try await run { term in try await grace.during(on: term.hold.client) { try await service(term) } }
         }
     }

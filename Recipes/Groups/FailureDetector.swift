@@ -35,7 +35,7 @@ package struct FailureDetector: Sendable {
     ///   - afterGap: whether the monitor has been disconnected since the previous poll.
     ///   - stalled: how long the servers delayed this poll.
     /// - Returns: the members whose condition has changed since the previous poll, sorted by name.
-    package mutating func look(
+    package mutating func observe(
         _ members: [GroupMember], at now: Duration, afterGap: Bool = false, stalled: Duration = .zero
     ) -> [MemberHealth] {
         let gap = afterGap ? now - (lastPoll ?? now) : stalled
@@ -73,7 +73,7 @@ package struct FailureDetector: Sendable {
     }
 
     /// Returns the health of all current members and remembered departed members, sorted by name.
-    package func everybody(at now: Duration) -> [MemberHealth] {
+    package func allMembers(at now: Duration) -> [MemberHealth] {
         records.sorted { $0.key < $1.key }.map { health(of: $0.value, at: now) }
     }
 

@@ -125,7 +125,7 @@ public struct Group: Sendable {
     }
 
     private func join(
-        _ keeper: MembershipKeeper, on client: ZooKeeperClient, by deadline: Deadline, _ patience: AttemptPatience,
+        _ keeper: MembershipKeeper, on client: ZooKeeperClient, by deadline: Deadline, _ patience: BlockingMode,
         _ leftovers: MembershipKeeper.Leftovers
     ) async throws(ZooKeeperError) -> Membership {
         guard MembershipRegistry.shared.insert(keeper.path, of: client) else {

@@ -125,10 +125,10 @@ public struct HeartbeatMonitor: Sendable {
                         if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
                         // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
                         let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
-                        let changed = detector.look(members, at: now, afterGap: isAfterGap, stalled: stall)
+                        let changed = detector.observe(members, at: now, afterGap: isAfterGap, stalled: stall)
                         guard isFirst || !changed.isEmpty else { continue }
                         isFirst = false
-                        return HeartbeatReport(members: detector.everybody(at: now), changed: changed)
+                        return HeartbeatReport(members: detector.allMembers(at: now), changed: changed)
                     } catch {
                         // This client's watches were removed, so read again and set new ones.
                         if error.code == .noWatcher { continue }

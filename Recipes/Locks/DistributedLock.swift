@@ -173,7 +173,7 @@ public struct DistributedLock: Sendable {
     }
 
     private func hold(
-        patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil
+        patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
         if let lockDelay, firstCome != nil || !(.zero...HoldMarker.delayLimit).contains(lockDelay) {
             throw ZooKeeperError(

@@ -115,7 +115,7 @@ public struct MultiLock: Sendable {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }
 
-    private func hold(patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil)
+    private func hold(patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil)
         async throws(ZooKeeperError) -> Hold?
     {
         guard let first = members.first, members.count <= Self.memberLimit else {

@@ -225,7 +225,7 @@ public struct ReadWriteLock: Sendable {
         _ kind: ContenderKind, isShared: Bool? = nil, timeout: Duration?,
         _ onPosition: (@Sendable (QueuePosition) -> Void)?
     ) async throws(ZooKeeperError) -> LockGrant {
-        let patience: AttemptPatience = if let timeout, timeout <= .zero { .once } else { .wait }
+        let patience: BlockingMode = if let timeout, timeout <= .zero { .once } else { .wait }
         guard
             let hold = try await contenders.acquire(
                 kind, isShared: isShared, patience: patience,

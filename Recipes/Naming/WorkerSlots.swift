@@ -151,7 +151,7 @@ public struct WorkerSlots: Sendable {
     // MARK: - Taking
 
     private func take(
-        by deadline: Deadline, _ patience: AttemptPatience, waits: Bool
+        by deadline: Deadline, _ patience: BlockingMode, waits: Bool
     ) async throws(ZooKeeperError) -> WorkerSlot? {
         guard count > 0 else {
             throw ZooKeeperError(.badArguments, path: path, message: "the count of slots must be at least 1")

@@ -118,7 +118,7 @@ public struct Partitioner: Sendable {
     public func run(
         until end: @escaping @Sendable () async throws -> Void, _ body: @escaping @Sendable (Share) async throws -> Void
     ) async throws {
-        try await GracefulEnd.run(at: end) { grace in
+        try await GracefulShutdown.run(at: end) { grace in
             try await run { share in try await grace.during(on: share.grant.hold.client) { try await body(share) } }
         }
     }

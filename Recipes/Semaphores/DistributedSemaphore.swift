@@ -191,7 +191,7 @@ public struct DistributedSemaphore: Sendable {
     }
 
     private func hold(
-        _ permits: Int, patience: AttemptPatience, deadline: Deadline, report: PositionReport? = nil
+        _ permits: Int, patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
         let most = if case .fixed(let limit) = plan.limit { limit } else { Self.permitLimit }
         guard (1...Self.permitLimit).contains(permits), permits <= most else {

@@ -37,7 +37,7 @@ extension Contenders {
     /// Waits until no node precedes an upgradable reader, and then makes its hold exclusive. Returns `false` if a
     /// non-blocking attempt finds earlier readers.
     func upgrade(
-        _ grant: LockGrant, patience: AttemptPatience, deadline: Deadline
+        _ grant: LockGrant, patience: BlockingMode, deadline: Deadline
     ) async throws(ZooKeeperError) -> Bool {
         let hold = grant.hold
         let name = try exclusiveName(of: hold, or: "only a reader that was acquired as upgradable can be upgraded")
@@ -71,7 +71,7 @@ extension Contenders {
         while true {
             do throws(ZooKeeperError) {
                 let children = try await attempt.client.children(of: path).names
-                try await foreignNodes.look(at: children, below: path, before: own, with: attempt.client)
+                try await foreignNodes.inspect(at: children, below: path, before: own, with: attempt.client)
                 let names = foreignNodes.without(children)
                 guard let place = QueuePlace(of: own, isShared: false, among: names, ownHolds: others) else {
                     throw removed

@@ -44,7 +44,7 @@ struct FirstComeLock: Sendable {
 
     /// Waits for the lock. Returns `nil` only if `patience` is `.once` and the lock is taken.
     func acquire(
-        patience: AttemptPatience, deadline: Deadline, as recipe: String
+        patience: BlockingMode, deadline: Deadline, as recipe: String
     ) async throws(ZooKeeperError) -> Hold? {
         try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
             attempt throws(ZooKeeperError) -> Hold? in

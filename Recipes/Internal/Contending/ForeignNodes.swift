@@ -43,7 +43,7 @@ package struct ForeignNodes: Hashable, Sendable {
     package mutating func relisted() { missed = [] }
 
     /// Reads and classifies all unusual children in a new listing. It sends no request if there are none.
-    mutating func look(
+    mutating func inspect(
         at names: [String], below path: String, before own: ContenderName?, with client: ZooKeeperClient
     ) async throws(ZooKeeperError) {
         relisted()

@@ -198,7 +198,7 @@ class QueueContender {
         let children = try await watcher.list()
         // Most listings contain only ordinary contenders, so one pass here saves several over a long queue.
         let special = children.filter { !ForeignNodes.hasStandardName($0) || HoldMarker($0) != nil }
-        try await foreignNodes.look(at: special, below: attempt.path, before: own, with: client)
+        try await foreignNodes.inspect(at: special, below: attempt.path, before: own, with: client)
         orphans = special.isEmpty ? [] : LockDelay.orphans(among: children, below: attempt.path)
         mayHaveFirstComer = special.contains(FirstComeLock.nodeName)
         let names = foreignNodes.without(children)
@@ -284,7 +284,7 @@ extension Contenders {
     ///   - recipe: the recipe's name in the client's instruments, or `nil` to report nothing.
     /// - Cost: one round trip without contention, and one more to set watches with contention.
     func acquire(
-        _ kind: ContenderKind, isShared: Bool? = nil, patience: AttemptPatience, deadline: Deadline,
+        _ kind: ContenderKind, isShared: Bool? = nil, patience: BlockingMode, deadline: Deadline,
         delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?,
         using type: QueueContender.Type = QueueContender.self
     ) async throws(ZooKeeperError) -> Hold? {

@@ -54,7 +54,7 @@ final class Attempt {
     }
 
     /// What an attempt does when its session is lost.
-    enum AfterLoss {
+    enum SessionLossPolicy {
         /// The attempt throws, because it may have made a persistent change that must not be repeated.
         case ends
         /// The attempt restarts on the next session, if there is one. Its ephemeral nodes end with the old session.
@@ -69,7 +69,7 @@ final class Attempt {
     ///   connection.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
-        patience: AttemptPatience = .wait, afterLoss: AfterLoss = .ends, recipeTrace: RecipeTrace? = nil,
+        patience: BlockingMode = .wait, afterLoss: SessionLossPolicy = .ends, recipeTrace: RecipeTrace? = nil,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
@@ -91,7 +91,7 @@ final class Attempt {
     }
 
     private static func run<R: Sendable>(
-        _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: AttemptPatience,
+        _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: BlockingMode,
         _ recipeTrace: RecipeTrace?, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
@@ -177,7 +177,7 @@ final class Attempt {
     /// Reads and watches many nodes with concurrent requests. The result is `nil` for a missing or unreadable node.
     func watchData(of paths: [String]) async throws(ZooKeeperError) -> [NodeData?] {
         var nodes = [NodeData?](repeating: nil, count: paths.count)
-        for look in await client.look(at: paths) {
+        for look in await client.readAndWatch(at: paths) {
             if let error = look.error { throw error }
             if let watch = look.watch { arm(watch, .data) }
             nodes[look.place] = look.node
@@ -281,7 +281,7 @@ final class Attempt {
 }
 
 /// Whether an attempt to acquire a lock blocks.
-package enum AttemptPatience: Hashable, Sendable {
+package enum BlockingMode: Hashable, Sendable {
     /// The attempt waits until it holds, is cancelled or reaches its deadline.
     case wait
     /// The attempt gives up if the lock is taken or any request fails.

@@ -14,7 +14,7 @@ enum Scope {
         until isLost: @escaping @Sendable () async throws(CancellationError) -> Bool,
         beside companion: (@Sendable () async -> Void)? = nil
     ) async -> Result<R, Failure> {
-        await LentBody.lend(body) { body in
+        await BorrowedClosure.lend(body) { body in
             // Each child task returns whether to cancel the other tasks.
             await withTaskGroup(of: Bool.self) { group in
                 group.addTask {

@@ -41,7 +41,7 @@ extension ZooKeeperClient {
     }
 
     /// The result of reading and watching one of many nodes.
-    struct Look: Sendable {
+    struct WatchedRead: Sendable {
         /// The node's index in the list of requested paths.
         let place: Int
         /// The node's data, or `nil` if the node is missing or the client may not read it.
@@ -51,24 +51,24 @@ extension ZooKeeperClient {
     }
 
     /// Reads and watches nodes, with at most ``RecipeLimits/readBatch`` requests in flight. The results are unordered.
-    func look(at paths: [String]) async -> [Look] {
-        await withTaskGroup(of: Look.self, returning: [Look].self) { group in
-            var looks: [Look] = []
+    func readAndWatch(at paths: [String]) async -> [WatchedRead] {
+        await withTaskGroup(of: WatchedRead.self, returning: [WatchedRead].self) { group in
+            var looks: [WatchedRead] = []
             for place in paths.indices {
                 if place >= RecipeLimits.readBatch.value, let look = await group.next() { looks.append(look) }
-                group.addTask { await self.look(at: paths[place], place) }
+                group.addTask { await self.readAndWatch(at: paths[place], place) }
             }
             for await look in group { looks.append(look) }
             return looks
         }
     }
 
-    private func look(at path: String, _ place: Int) async -> Look {
+    private func readAndWatch(at path: String, _ place: Int) async -> WatchedRead {
         do throws(ZooKeeperError) {
             let (node, watch) = try await watchData(at: path)
-            return Look(place: place, node: node, watch: watch)
+            return WatchedRead(place: place, node: node, watch: watch)
         } catch {
-            return Look(place: place, error: error.code == .noNode || error.code == .noAuth ? nil : error)
+            return WatchedRead(place: place, error: error.code == .noNode || error.code == .noAuth ? nil : error)
         }
     }
 

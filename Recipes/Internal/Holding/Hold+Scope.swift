@@ -9,7 +9,7 @@ extension Hold {
     /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
     static func acquire(
         _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
-        _ patience: AttemptPatience, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
+        _ patience: BlockingMode, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
     ) async throws(ZooKeeperError) -> Hold? {
         let client = sessions.session
         guard !client.scopes.isClosing else { throw .closing(at: path) }

@@ -29,7 +29,7 @@ public func withEnsembleClient(
     guard stopsOnSignal else { return try await withEnsembleClient(connectingTo: servers, options: options, body) }
     let request = try ShutdownSignals.listen()
     defer { ShutdownSignals.stopListening() }
-    let result: Result<Void, any Error> = await LentBody.lend {
+    let result: Result<Void, any Error> = await BorrowedClosure.lend {
         try await withEnsembleClient(connectingTo: servers, options: options, body)
     } to: { service in
         await withTaskGroup(of: Void.self) { group in

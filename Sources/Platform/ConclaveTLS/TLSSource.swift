@@ -5,7 +5,7 @@ import Synchronization
 /// Provides the TLS context for new connections, and reloads it when its files change. Existing connections keep their
 /// context.
 ///
-/// A changed file is used only if it adds no ``TLSFlaw``. The key and the trust store are reloaded independently, so
+/// A changed file is used only if it adds no ``TLSProblem``. The key and the trust store are reloaded independently, so
 /// that a bad certificate cannot delay a new revocation list.
 package final class TLSSource: Sendable {
     package struct Change: Equatable, Sendable {
@@ -66,12 +66,12 @@ package final class TLSSource: Sendable {
         if let start = trust?.revocations?.notYetValid(at: now).first?.start {
             next.retry = min(start, next.retry ?? start)
         }
-        let before = TLSFlaw.all(in: old, at: now)
+        let before = TLSProblem.all(in: old, at: now)
         let halves: [(LocalKey?, TrustStore?)] = key != nil && trust != nil ? [(nil, trust), (key, nil)] : []
         for (key, trust) in [(key, trust)] + halves where key != nil || trust != nil {
             do throws(SecurityError) {
                 let context = try TLSContext(old.settings, key ?? old.own, trust ?? old.trust, old.library)
-                let flaws = TLSFlaw.all(in: context, at: now) + TLSFlaw.losses(from: old, to: context)
+                let flaws = TLSProblem.all(in: context, at: now) + TLSProblem.losses(from: old, to: context)
                 if let worse = flaws.first(where: { $0.isWorse(than: old, before, at: now) }) {
                     throw SecurityError(worse.description)
                 }
@@ -95,7 +95,7 @@ package final class TLSSource: Sendable {
     ) throws(SecurityError) -> TrustStore {
         let trust = try TrustStore(old.settings, old.library)
         var lists: [[UInt8]] = []
-        for flaw in TLSFlaw.all(in: try TLSContext(old.settings, nil, trust, old.library), at: now) {
+        for flaw in TLSProblem.all(in: try TLSContext(old.settings, nil, trust, old.library), at: now) {
             guard case .noList(let issuer) = flaw.kind, flaw.isWorse(than: old, [], at: now) else { continue }
             lists += old.trust.encodedLists.filter { $0.issuer == issuer }.map(\.der)
             kept.append("\(flaw) once its old CRL has expired, or after a restart")

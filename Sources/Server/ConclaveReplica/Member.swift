@@ -140,7 +140,7 @@ struct Member: Sendable {
 
     /// Stores the current epoch, now that this server has the history of that epoch's leader.
     /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
-    mutating func adoptEpoch(_ epoch: Int64, trail: EpochTrail?) {
+    mutating func adoptEpoch(_ epoch: Int64, trail: EpochHistory?) {
         recordSoleVoter(in: epoch)
         storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(lineage.changedRecord)))
         // The server is two syncs away from serving. A client that is turned away now could back off for longer.

@@ -352,7 +352,7 @@ package struct ReplicaMachine: Sendable {
                 healing.healed("has recovered its data", &member)
                 // If the leader was lost meanwhile, the election began while this server could not vote. Restart it
                 // with a real vote.
-                if role.phase == .looking, member.candidacy.decision == nil { look() }
+                if role.phase == .looking, member.candidacy.decision == nil { startElection() }
             }
             role.asLeader { $0.hub.machine.savedCurrentEpoch(now: now) }
             role.asLearner { $0.savedCurrentEpoch(&member) }
@@ -449,7 +449,7 @@ package struct ReplicaMachine: Sendable {
                     .init(Learning(from: leader, as: state == .observing ? .observer : .participant, member)))
             }
         } else if member.candidacy.mayStandAgain(now: member.now) {
-            look()
+            startElection()
         } else {
             return false
         }
@@ -470,10 +470,10 @@ package struct ReplicaMachine: Sendable {
     private mutating func beginLooking() {
         member.actions.log(.info, "starting an election", .looking)
         member.server.metrics.beganLooking(now: member.now)
-        look()
+        startElection()
     }
 
-    private mutating func look() {
+    private mutating func startElection() {
         let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
         role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
         guard !member.lineage.isSuperseded else { return member.elector.stopVoting() }
@@ -493,7 +493,7 @@ package struct ReplicaMachine: Sendable {
         if member.candidacy.isElected, let reason = member.checkHealth() {
             member.actions.log(.warning, "this server does not lead although it was elected: " + reason)
             member.earlyLinks.close(&member.actions)
-            look()
+            startElection()
             member.candidacy.ended(now: now)
         }
         if healing.tick(&member) { return role = .settling }

@@ -442,7 +442,7 @@ package struct ServerMachine: Sendable {
             case .write(let write): apply(pipeline.takeTransaction(), for: write)
             case .sync(let request, let path): finish(sync: request, path)
             case .handshake(let id): apply(pipeline.takeTransaction(), for: nil, handshake: id)
-            case .nobody:
+            case .noClient:
                 let proposal = pipeline.takeTransaction()
                 apply(proposal, for: forwarder.takeWrite(for: proposal))
             }

@@ -41,7 +41,7 @@ public final class ZooKeeperServer: Sendable {
     ///   data directory is in use, cannot be written or holds corrupt data; `.systemError` if no thread or file
     ///   descriptor is available. Nothing is left running then.
     public static func start(_ configuration: ServerConfiguration) async throws(ZooKeeperError) -> ZooKeeperServer {
-        try await start(configuration, Starter.Seams(), temporary: nil)
+        try await start(configuration, Starter.Hooks(), temporary: nil)
     }
 
     /// Starts a server on a free port of loopback, with its data in a temporary directory that ``stop()`` removes.
@@ -52,27 +52,27 @@ public final class ZooKeeperServer: Sendable {
         } catch {
             throw ZooKeeperError(.storageFailure, message: "cannot make a temporary directory: \(error)")
         }
-        let seams = Starter.Seams(isDataTemporary: true)
-        return try await start(.temporary(dataDirectory: directory.path), seams, temporary: directory)
+        let hooks = Starter.Hooks(isDataTemporary: true)
+        return try await start(.temporary(dataDirectory: directory.path), hooks, temporary: directory)
     }
 
     static func start(
-        _ configuration: ServerConfiguration, _ seams: Starter.Seams, temporary: TemporaryDirectory? = nil
+        _ configuration: ServerConfiguration, _ hooks: Starter.Hooks, temporary: TemporaryDirectory? = nil
     ) async throws(ZooKeeperError) -> ZooKeeperServer {
-        var seams = seams
-        seams.log = ServerLog(configuration.onEvent)
+        var hooks = hooks
+        hooks.log = ServerLog(configuration.onEvent)
         let isCancelled = Flag()
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let starter = { @Sendable [seams] in
-                    let result = EnsembleStarter.start(configuration, seams) { isCancelled.isSet }
+                let starter = { @Sendable [hooks] in
+                    let result = EnsembleStarter.start(configuration, hooks) { isCancelled.isSet }
                     continuation.resume(returning: result)
                 }
                 // Start on a dedicated thread, because loading the data blocks and a task must not block.
                 do throws(SystemError) {
                     _ = try ThreadHandle(name: "conclave-start", starter)
                 } catch {
-                    seams.sockets?.close()
+                    hooks.sockets?.close()
                     let failure = ZooKeeperError(.systemError, message: "cannot start a thread", underlying: error)
                     continuation.resume(returning: .failure(failure))
                 }
@@ -82,11 +82,11 @@ public final class ZooKeeperServer: Sendable {
         }
         switch result {
         case .success(let started):
-            return ZooKeeperServer(started, log: seams.log, temporary: temporary)
+            return ZooKeeperServer(started, log: hooks.log, temporary: temporary)
         case .failure(let error):
             temporary?.remove()
-            seams.log.finish()
-            await seams.log.waitUntilDelivered()
+            hooks.log.finish()
+            await hooks.log.waitUntilDelivered()
             throw error
         }
     }

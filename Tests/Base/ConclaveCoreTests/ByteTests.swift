@@ -21,7 +21,7 @@ struct ByteTests {
         #expect(try reader.readBuffer() == nil)
         #expect(try reader.readString() == "höhe")
         #expect(reader.isAtEnd)
-        #expect(throws: DecodingError.cut) { try reader.readByte() }
+        #expect(throws: DecodingError.truncated) { try reader.readByte() }
     }
 
     @Test("Integers are big-endian")

@@ -82,7 +82,7 @@ struct CapturedFramesTests {
             return try ClientRequest.decode(header.operation, from: &reader)
         }
         #expect(throws: DecodingError.invalid("operation 99")) { try request("unknown-opcode") }
-        #expect(throws: DecodingError.cut) { try request("short-body") }
+        #expect(throws: DecodingError.truncated) { try request("short-body") }
         let create = CreateRequest(operation: .create, path: "/x", data: [], acl: [], flags: 0)
         #expect(try request("create-null-acl") == .create(create))
     }

@@ -229,7 +229,7 @@ struct RefusalTests {
     func multiEnd() throws {
         let empty = try request(.multi) { MultiHeader(type: .create, isDone: true, error: .ok).encode(into: &$0) }
         #expect(empty == .multi([]))
-        #expect(throws: DecodingError.cut) { try request(.multi) { _ in } }
+        #expect(throws: DecodingError.truncated) { try request(.multi) { _ in } }
     }
 
     @Test("The results of a failed multi tell which part failed")

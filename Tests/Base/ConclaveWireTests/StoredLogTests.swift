@@ -134,7 +134,7 @@ struct StoredLogTests {
         }
         for length in 0..<LogFormat.headerBytes {
             var reader = ByteReader(Array(header[..<length]))
-            #expect(throws: DecodingError.cut) { try LogFormat.readHeader(from: &reader) }
+            #expect(throws: DecodingError.truncated) { try LogFormat.readHeader(from: &reader) }
         }
     }
 }

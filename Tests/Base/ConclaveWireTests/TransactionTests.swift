@@ -41,17 +41,17 @@ struct TransactionTests {
     @Test("Only a create of type 1 outside a multi may lack its counter, and only all of it")
     func cutCreates() {
         for type: Int32 in [15, 19, 21] {
-            #expect(throws: DecodingError.cut) { try decode(type: type, writeOldCreate) }
+            #expect(throws: DecodingError.truncated) { try decode(type: type, writeOldCreate) }
         }
         for extra in 1...3 {
-            #expect(throws: DecodingError.cut) {
+            #expect(throws: DecodingError.truncated) {
                 try decode(type: 1) {
                     writeOldCreate(into: &$0)
                     $0.writeRaw([UInt8](repeating: 0, count: extra))
                 }
             }
         }
-        #expect(throws: DecodingError.cut) {
+        #expect(throws: DecodingError.truncated) {
             try decode(type: 14) {
                 $0.writeInt32(1)
                 $0.writeRaw(part(1, writeOldCreate))
@@ -82,7 +82,7 @@ struct TransactionTests {
             }
             switch count {
             case 0: #expect(try decoded().digest == nil)
-            case 1..<12: #expect(throws: DecodingError.cut) { try decoded() }
+            case 1..<12: #expect(throws: DecodingError.truncated) { try decoded() }
             default: #expect(try decoded().digest == TreeDigest(value: 9))
             }
         }

@@ -41,30 +41,30 @@ struct RevisionTrackerTests {
     @Test("The first look skips nothing, whatever the version")
     func first() {
         var tracker = RevisionTracker()
-        #expect(tracker.look(Self.stat(mzxid: 9, version: 12)) == .new(skipped: 0, recreated: false))
+        #expect(tracker.observe(Self.stat(mzxid: 9, version: 12)) == .new(skipped: 0, recreated: false))
     }
 
     @Test("Gaps are exact, the same revision is no news")
     func gaps() {
         var tracker = RevisionTracker()
-        _ = tracker.look(Self.stat(mzxid: 2, version: 1))
-        #expect(tracker.look(Self.stat(mzxid: 2, version: 1)) == .unchanged)
-        #expect(tracker.look(Self.stat(mzxid: 3, version: 2)) == .new(skipped: 0, recreated: false))
-        #expect(tracker.look(Self.stat(mzxid: 8, version: 7)) == .new(skipped: 4, recreated: false))
+        _ = tracker.observe(Self.stat(mzxid: 2, version: 1))
+        #expect(tracker.observe(Self.stat(mzxid: 2, version: 1)) == .unchanged)
+        #expect(tracker.observe(Self.stat(mzxid: 3, version: 2)) == .new(skipped: 0, recreated: false))
+        #expect(tracker.observe(Self.stat(mzxid: 8, version: 7)) == .new(skipped: 4, recreated: false))
     }
 
     @Test("A node made anew counts from zero")
     func recreated() {
         var tracker = RevisionTracker()
-        _ = tracker.look(Self.stat(mzxid: 2, version: 40))
-        #expect(tracker.look(Self.stat(czxid: 50, mzxid: 53, version: 3)) == .new(skipped: 3, recreated: true))
+        _ = tracker.observe(Self.stat(mzxid: 2, version: 40))
+        #expect(tracker.observe(Self.stat(czxid: 50, mzxid: 53, version: 3)) == .new(skipped: 3, recreated: true))
     }
 
     @Test("The version wraps without harm")
     func wraps() {
         var tracker = RevisionTracker()
-        _ = tracker.look(Self.stat(mzxid: 2, version: .max))
-        #expect(tracker.look(Self.stat(mzxid: 3, version: .min + 1)) == .new(skipped: 1, recreated: false))
+        _ = tracker.observe(Self.stat(mzxid: 2, version: .max))
+        #expect(tracker.observe(Self.stat(mzxid: 3, version: .min + 1)) == .new(skipped: 1, recreated: false))
     }
 }
 

@@ -92,7 +92,7 @@ struct RevocationTests {
     func worseKey(text: String) throws {
         let source = try peer()
         let before = source.context.certificate
-        #expect(TLSFlaw.all(in: source.context, at: now) == [])
+        #expect(TLSProblem.all(in: source.context, at: now) == [])
         switch text {
         case "expired on": try root.issue("own", hosts: ["zk1"], days: -9 ... -2)
         case "not valid before": try root.issue("own", hosts: ["zk1"], days: 2...9)
@@ -179,9 +179,9 @@ struct RevocationTests {
     @Test("Suites that do not fit the key, and a list that has ended, are flaws")
     func flaws() throws {
         let context = try peer { $0.cipherSuites = ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"] }.context
-        #expect(TLSFlaw.all(in: context, at: now).map(\.kind) == [.noHandshake])
+        #expect(TLSProblem.all(in: context, at: now).map(\.kind) == [.noHandshake])
         #expect(
-            TLSFlaw.all(in: context, at: now.adding(days: 100)).map(\.kind).contains(.noList(issuer: "cn=root")))
+            TLSProblem.all(in: context, at: now.adding(days: 100)).map(\.kind).contains(.noList(issuer: "cn=root")))
         #expect(TLSDeadline.all(in: context).map(\.end) == [30, 99, 99].map(now.adding(days:)))
     }
 }

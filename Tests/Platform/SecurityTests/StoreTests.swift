@@ -87,7 +87,7 @@ struct StoreTests {
         ]
         let server = try authority.server { $0.cipherSuites = suites }
         #expect(try EnginePair(authority.client(), server).server.engine.agreement.hasPrefix("TLSv1.2"))
-        #expect(TLSFlaw.all(in: server, at: authority.now).map { $0.description.contains("RC4_128_MD5;") } == [true])
+        #expect(TLSProblem.all(in: server, at: authority.now).map { $0.description.contains("RC4_128_MD5;") } == [true])
     }
 
     @Test("A file is read up to its limit")

@@ -58,9 +58,9 @@ final class ScriptedPeer {
         settings.syncLimitTicks = 10
         configuration.ensemble = settings
         configuration.clientPort = Int(member.ports.clients.number)
-        var seams = Starter.Seams()
-        seams.sockets = try member.ports.listen()
-        server = try await ZooKeeperServer.start(configuration, seams)
+        var hooks = Starter.Hooks()
+        hooks.sockets = try member.ports.listen()
+        server = try await ZooKeeperServer.start(configuration, hooks)
     }
 
     private func stop() async {
@@ -190,7 +190,7 @@ final class PeerSocket {
         while true {
             while let range = try frames.nextFrame() {
                 var reader = ByteReader(frames.buffer, in: range)
-                guard (try? PeerPulse(frames.buffer, in: range)) == nil else { continue }
+                guard (try? PeerHeartbeat(frames.buffer, in: range)) == nil else { continue }
                 let notification = try ElectionNotification(from: &reader)
                 if fits(notification) { return notification }
             }

@@ -37,7 +37,7 @@ struct JobDeadlineTests {
         #expect(machine.tick(now: at(7_500)) == [.report(.overdue)] + Self.terminate)
         #expect(machine.deadline == at(9_500) && machine.tick(now: at(9_499)) == [])
         #expect(machine.tick(now: at(9_500)) == [.kill])
-        #expect(machine.deadline == at(9_520) && machine.tick(now: at(9_520)) == [.look])
+        #expect(machine.deadline == at(9_520) && machine.tick(now: at(9_520)) == [.scan])
     }
 
     @Test("A server that answers at the last moment saves the job")

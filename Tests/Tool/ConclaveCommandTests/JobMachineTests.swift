@@ -24,18 +24,18 @@ struct JobMachineTests {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         #expect(machine.commandEnded(.exited(0), now: at(0)) == [.report(.exited(0))])
         #expect(machine.tick(now: at(0)) == [])
-        #expect(machine.tick(now: at(1)) == [.look])
+        #expect(machine.tick(now: at(1)) == [.scan])
         #expect(machine.scanned(hasProcesses: true, now: at(1)) == [])
         #expect(machine.deadline == at(11))
-        #expect(machine.tick(now: at(11)) == [.look])
+        #expect(machine.tick(now: at(11)) == [.scan])
         #expect(machine.scanned(hasProcesses: true, now: at(11)) == [])
         #expect(machine.deadline == at(31))
         #expect(machine.otherEnded(now: at(20)) == [] && machine.deadline == at(21))
-        #expect(machine.tick(now: at(21)) == [.look])
-        #expect(machine.scanned(hasProcesses: false, now: at(21)) == [.look])
+        #expect(machine.tick(now: at(21)) == [.scan])
+        #expect(machine.scanned(hasProcesses: false, now: at(21)) == [.scan])
         #expect(machine.scanned(hasProcesses: true, now: at(21)) == [])
-        #expect(machine.tick(now: machine.deadline) == [.look])
-        #expect(machine.scanned(hasProcesses: false, now: at(70)) == [.look])
+        #expect(machine.tick(now: machine.deadline) == [.scan])
+        #expect(machine.scanned(hasProcesses: false, now: at(70)) == [.scan])
         #expect(machine.scanned(hasProcesses: false, now: at(70)) == [.report(.over)])
         #expect(machine.isOver)
     }
@@ -50,7 +50,7 @@ struct JobMachineTests {
             _ = machine.scanned(hasProcesses: true, now: now)
             pauses.append(machine.deadline.milliseconds(since: now))
             now = machine.deadline
-            #expect(machine.tick(now: now) == [.look])
+            #expect(machine.tick(now: now) == [.scan])
         }
         #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000, 1_000])
     }
@@ -63,16 +63,16 @@ struct JobMachineTests {
             machine.told(.stop(graceMilliseconds: 500), now: at(0)) == [.signal(15), .signal(Signal.resume.rawValue)])
         // The command ends by the signal; what it started is still at work.
         #expect(machine.commandEnded(.signalled(15), now: at(99)) == [.report(.signalled(15))])
-        #expect(machine.tick(now: at(100)) == [.look])
+        #expect(machine.tick(now: at(100)) == [.scan])
         #expect(machine.scanned(hasProcesses: true, now: at(100)) == [])
         var now = at(100)
         while machine.deadline < at(500) {
             now = machine.deadline
-            #expect(machine.tick(now: now) == [.look])
+            #expect(machine.tick(now: now) == [.scan])
             #expect(machine.scanned(hasProcesses: true, now: now) == [])
         }
         #expect(machine.tick(now: at(500)) == [.kill])
-        #expect(machine.tick(now: at(520)) == [.look])
+        #expect(machine.tick(now: at(520)) == [.scan])
         #expect(machine.scanned(hasProcesses: true, now: at(520)) == [.kill])
         #expect(machine.allExited() == [.report(.over)])
     }

@@ -32,7 +32,7 @@ package struct ByteReader: Sendable {
 
     @inlinable
     package mutating func readByte() throws(DecodingError) -> UInt8 {
-        guard remaining >= 1 else { throw .cut }
+        guard remaining >= 1 else { throw .truncated }
         defer { offset += 1 }
         return bytes[offset]
     }
@@ -43,7 +43,7 @@ package struct ByteReader: Sendable {
 
     @inlinable @inline(__always)
     package mutating func readInt32() throws(DecodingError) -> Int32 {
-        guard remaining >= 4 else { throw .cut }
+        guard remaining >= 4 else { throw .truncated }
         defer { offset &+= 4 }
         // SAFETY: The guard above and the initialiser's check keep the four bytes inside the array.
         return Int32(
@@ -52,7 +52,7 @@ package struct ByteReader: Sendable {
 
     @inlinable
     package mutating func readInt64() throws(DecodingError) -> Int64 {
-        guard remaining >= 8 else { throw .cut }
+        guard remaining >= 8 else { throw .truncated }
         defer { offset &+= 8 }
         // SAFETY: The guard above and the initialiser's check keep the eight bytes inside the array.
         return Int64(
@@ -61,7 +61,7 @@ package struct ByteReader: Sendable {
 
     @inlinable
     package mutating func skip(_ count: Int) throws(DecodingError) {
-        guard count >= 0, remaining >= count else { throw .cut }
+        guard count >= 0, remaining >= count else { throw .truncated }
         offset += count
     }
 
@@ -121,7 +121,7 @@ package struct ByteReader: Sendable {
 @usableFromInline
 package enum DecodingError: Error, Equatable, Sendable {
     /// The bytes end in the middle of a value.
-    case cut
+    case truncated
     /// A length or count is negative or exceeds the remaining bytes.
     case badLength(Int32)
     case notUTF8

@@ -24,7 +24,7 @@ package struct ElectionNotification: Equatable, Sendable {
     package var configuration: [UInt8]
     /// Conclave's extension that describes the sender's history. It is `nil` from servers that do not support history
     /// ids.
-    package var greeting: HistoryGreeting?
+    package var greeting: HistorySummary?
 
     package static let currentVersion: Int32 = 2
     /// The maximum size of a message, excluding its length prefix.
@@ -78,7 +78,7 @@ package struct ElectionNotification: Equatable, Sendable {
         try reader.skip(Int(length))
         // Apache ZooKeeper ignores trailing bytes, so bytes that are not a valid extension are no error.
         var rest = reader
-        guard let greeting = try? HistoryGreeting(from: &rest) else { return }
+        guard let greeting = try? HistorySummary(from: &rest) else { return }
         (self.greeting, reader) = (greeting, rest)
     }
 }

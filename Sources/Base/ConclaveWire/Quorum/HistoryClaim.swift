@@ -93,9 +93,9 @@ package struct HistoryOffer: Equatable, Sendable {
     /// last transaction.
     package var digest: Int64?
     /// The leader's record of recent epochs, including its current epoch.
-    package var trail: EpochTrail
+    package var trail: EpochHistory
 
-    package init(_ claim: HistoryClaim, shared: Zxid?, digest: Int64?, trail: EpochTrail) {
+    package init(_ claim: HistoryClaim, shared: Zxid?, digest: Int64?, trail: EpochHistory) {
         self.trail = trail
         self.claim = claim
         self.shared = shared
@@ -110,7 +110,7 @@ package struct HistoryOffer: Equatable, Sendable {
             let (zxid, hasDigest, value) = (try reader.readInt64(), try reader.readBool(), try reader.readInt64())
             shared = zxid < 0 ? nil : Zxid(rawValue: zxid)
             digest = hasDigest ? value : nil
-            trail = try EpochTrail(from: &reader)
+            trail = try EpochHistory(from: &reader)
         } catch {
             return nil
         }

@@ -45,7 +45,7 @@ extension ByteWriter {
 extension ByteReader {
     /// Reads node metadata in the 68-byte format of the client protocol.
     package mutating func readStat() throws(DecodingError) -> Stat {
-        guard remaining >= 68 else { throw .cut }
+        guard remaining >= 68 else { throw .truncated }
         return Stat(
             czxid: Zxid(rawValue: try readInt64()), mzxid: Zxid(rawValue: try readInt64()),
             ctime: try readInt64(), mtime: try readInt64(),
@@ -57,7 +57,7 @@ extension ByteReader {
 
     /// Reads node metadata in the 60-byte format of snapshots.
     package mutating func readStoredStat() throws(DecodingError) -> StoredStat {
-        guard remaining >= 60 else { throw .cut }
+        guard remaining >= 60 else { throw .truncated }
         return StoredStat(
             czxid: Zxid(rawValue: try readInt64()), mzxid: Zxid(rawValue: try readInt64()),
             ctime: try readInt64(), mtime: try readInt64(),

@@ -15,6 +15,7 @@ extension ZooKeeperClient {
     ) async throws(Failure) -> R {
         guard let instruments = driver.instruments else { return try await body() }
         let step = step()
-        return try await LentBody.lend(body) { body in await instruments.within(step) { await body.run() } }.get()
+        return try await BorrowedClosure.lend(body) { body in await instruments.within(step) { await body.run() } }
+            .get()
     }
 }

@@ -24,7 +24,7 @@ extension ElectionLinks {
         }
     }
 
-    mutating func received(_ pulse: PeerPulse, from server: ServerID, on link: LinkID, now: Instant) {
+    mutating func received(_ pulse: PeerHeartbeat, from server: ServerID, on link: LinkID, now: Instant) {
         // A server that is about to join, or has been removed, gets a reply, but no state is kept about it.
         guard isListed(server) else {
             if let answer = monitor.answer(pulse, now: now) { actions.append(.send(link, answer.frame)) }

@@ -93,7 +93,7 @@ extension ElectionLinks {
                 // Skip a frame that cannot be decoded, because later frames may be valid.
                 if let notification = try? ElectionNotification(from: &reader) {
                     actions.append(.message(notification, from: server))
-                } else if let pulse = try? PeerPulse(open[place].decoder.buffer, in: range) {
+                } else if let pulse = try? PeerHeartbeat(open[place].decoder.buffer, in: range) {
                     received(pulse, from: server, on: link, now: now)
                 } else if isDialled(server), let message = try? RepairMessage(open[place].decoder.buffer, in: range) {
                     actions.append(.repair(message, from: server))

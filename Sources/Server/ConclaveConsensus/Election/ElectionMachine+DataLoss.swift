@@ -38,7 +38,7 @@ extension ElectionMachine {
     }
 
     /// The description of this server's history that is attached to each of its votes.
-    var greeting: HistoryGreeting? {
+    var greeting: HistorySummary? {
         var greeting = greetings.own
         greeting?.lastWrite = greetings.lastWrite
         // Pass on that a single voter wrote the history, because this server may relay the vote for that voter.

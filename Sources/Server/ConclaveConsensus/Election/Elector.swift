@@ -63,16 +63,16 @@ package struct Elector: Sendable {
     package mutating func awaitHistory() { machine.peerHistories.needsHistory = true }
 
     /// The description of this server's history, including its id, that is attached to its votes.
-    package var greeting: HistoryGreeting? {
+    package var greeting: HistorySummary? {
         get { machine.greetings.own }
         set { machine.greetings.own = newValue }
     }
 
     /// Returns the history description from another listed server's latest vote.
-    package func greeting(of server: ServerID) -> HistoryGreeting? { machine.greetings.last(of: server) }
+    package func greeting(of server: ServerID) -> HistorySummary? { machine.greetings.last(of: server) }
 
     /// Updates what this server's votes and pulses say about it.
-    package mutating func report(_ delays: PeerPulse.Delays, lastWrite: HistoryGreeting.LastWrite) {
+    package mutating func report(_ delays: PeerHeartbeat.Delays, lastWrite: HistorySummary.LastWrite) {
         (links.monitor.ownDelays, machine.greetings.lastWrite) = (delays, lastWrite)
     }
 

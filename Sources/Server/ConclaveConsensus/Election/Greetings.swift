@@ -4,10 +4,10 @@ import ConclaveWire
 /// The history descriptions (greetings) that this server and the other listed servers attach to their votes.
 struct Greetings: Sendable {
     /// This server's greeting; `nil` if history ids are not used.
-    var own: HistoryGreeting?
-    var lastWrite: HistoryGreeting.LastWrite?
+    var own: HistorySummary?
+    var lastWrite: HistorySummary.LastWrite?
     /// The latest greeting from each other server.
-    private var heard: [(server: ServerID, greeting: HistoryGreeting, hasLeader: Bool)] = []
+    private var heard: [(server: ServerID, greeting: HistorySummary, hasLeader: Bool)] = []
 
     mutating func hear(_ notification: ElectionNotification, from server: ServerID) {
         own?.meet(server)
@@ -19,12 +19,12 @@ struct Greetings: Sendable {
     mutating func forget(unless isListed: (ServerID) -> Bool) { heard.removeAll { !isListed($0.server) } }
 
     /// Returns the history id in `greeting` if it differs from this server's id.
-    func rival(in greeting: HistoryGreeting?) -> HistoryID? {
+    func rival(in greeting: HistorySummary?) -> HistoryID? {
         guard let id = own?.id, let theirs = greeting?.id, id != theirs else { return nil }
         return theirs
     }
 
-    func last(of server: ServerID) -> HistoryGreeting? { heard.first { $0.server == server }?.greeting }
+    func last(of server: ServerID) -> HistorySummary? { heard.first { $0.server == server }?.greeting }
 
     var establishedID: HistoryID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 

@@ -20,7 +20,7 @@ struct PeerHistories: Sendable {
     /// The voters that have reported their last epoch and zxid.
     private var shown: [ServerID] = []
     /// The greatest epoch and zxid that any voter has reported.
-    private(set) var furthest = HistoryGreeting.End.empty
+    private(set) var furthest = HistorySummary.End.empty
 
     mutating func noteNotLeading(_ server: ServerID) { if !notLeading.contains(server) { notLeading.append(server) } }
 
@@ -54,5 +54,5 @@ struct PeerHistories: Sendable {
 }
 
 extension Vote {
-    var end: HistoryGreeting.End { .init(epoch: peerEpoch, zxid: zxid) }
+    var end: HistorySummary.End { .init(epoch: peerEpoch, zxid: zxid) }
 }

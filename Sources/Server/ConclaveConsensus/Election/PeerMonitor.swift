@@ -20,7 +20,7 @@ package struct PeerMonitor: Sendable {
         var nextQuestion = Instant.distantFuture
         var owesAnswer = false
         var hasStarved = false
-        var report: (delays: PeerPulse.Delays, askedAt: Instant)?
+        var report: (delays: PeerHeartbeat.Delays, askedAt: Instant)?
     }
 
     static let periodMilliseconds: Int64 = 2_000
@@ -34,7 +34,7 @@ package struct PeerMonitor: Sendable {
     private var peers: [Peer] = []
     private var starvedUntil = Instant.start
     /// The disk and CPU delays that this server reports in its pulse replies.
-    var ownDelays: PeerPulse.Delays?
+    var ownDelays: PeerHeartbeat.Delays?
 
     init(_ own: MemberSettings?) { self.own = own }
 
@@ -44,7 +44,7 @@ package struct PeerMonitor: Sendable {
     package func settings(of server: ServerID) -> MemberSettings? { peers.first { $0.id == server }?.settings }
 
     /// The delays in a server's latest answer, and when that answer was asked for; `nil` if it reports none.
-    package func report(of server: ServerID) -> (delays: PeerPulse.Delays, askedAt: Instant)? {
+    package func report(of server: ServerID) -> (delays: PeerHeartbeat.Delays, askedAt: Instant)? {
         peers.first { $0.id == server }?.report
     }
 
@@ -67,9 +67,9 @@ package struct PeerMonitor: Sendable {
 
     // MARK: Events
 
-    func question(now: Instant) -> PeerPulse? { pulse(isAnswer: false, stamp: now, now: now) }
+    func question(now: Instant) -> PeerHeartbeat? { pulse(isAnswer: false, stamp: now, now: now) }
 
-    func answer(_ question: PeerPulse, now: Instant) -> PeerPulse? {
+    func answer(_ question: PeerHeartbeat, now: Instant) -> PeerHeartbeat? {
         var answer = question.isAnswer ? nil : pulse(isAnswer: true, stamp: question.stamp, now: now)
         answer?.delays = ownDelays
         return answer
@@ -90,8 +90,8 @@ package struct PeerMonitor: Sendable {
 
     /// - Returns: the pulse to send back, and any differences in the peer's settings that have not been reported yet.
     mutating func received(
-        _ pulse: PeerPulse, from server: ServerID, now: Instant
-    ) -> (reply: PeerPulse?, differences: [String]) {
+        _ pulse: PeerHeartbeat, from server: ServerID, now: Instant
+    ) -> (reply: PeerHeartbeat?, differences: [String]) {
         guard let own else { return (nil, []) }
         let index = peers.firstIndex { $0.id == server } ?? peers.count
         if index == peers.count { peers.append(Peer(id: server)) }
@@ -122,7 +122,7 @@ package struct PeerMonitor: Sendable {
         return due
     }
 
-    private func pulse(isAnswer: Bool, stamp: Instant, now: Instant) -> PeerPulse? {
-        own.map { PeerPulse(isAnswer: isAnswer, stamp: stamp, hasStarved: now < starvedUntil, settings: $0) }
+    private func pulse(isAnswer: Bool, stamp: Instant, now: Instant) -> PeerHeartbeat? {
+        own.map { PeerHeartbeat(isAnswer: isAnswer, stamp: stamp, hasStarved: now < starvedUntil, settings: $0) }
     }
 }

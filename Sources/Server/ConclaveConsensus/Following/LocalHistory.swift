@@ -22,7 +22,7 @@ package enum Divergence: Equatable, Sendable {
 /// The facts, besides its last zxid, by which a learner detects that its history has diverged from the leader's.
 package struct LocalHistory: Sendable {
     package var claim: HistoryClaim
-    package var trail: EpochTrail
+    package var trail: EpochHistory
     /// Everything up to here was committed.
     package var committed: Zxid
     /// Whether the history ends with transactions that this server wrote while it ran standalone.
@@ -33,7 +33,7 @@ package struct LocalHistory: Sendable {
     package var isTreeCorrupt: Bool
 
     package init(
-        _ claim: HistoryClaim, trail: EpochTrail, committed: Zxid, wasAlone: Bool, digest: Int64?, isTreeCorrupt: Bool
+        _ claim: HistoryClaim, trail: EpochHistory, committed: Zxid, wasAlone: Bool, digest: Int64?, isTreeCorrupt: Bool
     ) {
         self.claim = claim
         self.trail = trail

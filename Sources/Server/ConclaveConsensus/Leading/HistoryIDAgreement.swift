@@ -18,7 +18,7 @@ package struct HistoryIDAgreement: Sendable {
     private let digest: Int64?
     private let tag: Int64
     /// The starting points of the recent epochs. This leader's epoch is added once a quorum has promised it.
-    package private(set) var trail: EpochTrail
+    package private(set) var trail: EpochHistory
     /// The voters that reported their claims before this leader proposed an id.
     private var reporters: [ServerID] = []
     /// Whether the reporters formed a quorum, which proves that no other id is settled for this history.
@@ -29,7 +29,7 @@ package struct HistoryIDAgreement: Sendable {
     /// - Parameters:
     ///   - digest: the current digest of the leader's tree; `nil` if digests are disabled.
     ///   - random: the source of a new id and of the epoch's tag.
-    package init(_ claim: HistoryClaim, trail: EpochTrail, digest: Int64?, random: inout SeededRandom) {
+    package init(_ claim: HistoryClaim, trail: EpochHistory, digest: Int64?, random: inout SeededRandom) {
         self.claim = claim
         self.trail = trail
         self.digest = digest

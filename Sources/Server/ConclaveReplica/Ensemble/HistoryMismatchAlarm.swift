@@ -8,7 +8,7 @@ struct HistoryMismatchAlarm: Sendable {
         let server: ServerID
         let id: HistoryID
         /// The server's last transaction; `nil` if its release does not report that.
-        let lastWrite: HistoryGreeting.LastWrite?
+        let lastWrite: HistorySummary.LastWrite?
 
         var description: String { "server \(server) has history \(id)" + (lastWrite.map { " (\($0))" } ?? "") }
     }

@@ -51,8 +51,8 @@ struct Lineage: Sendable {
 
     // MARK: The record
 
-    var greeting: HistoryGreeting {
-        var greeting = HistoryGreeting(
+    var greeting: HistorySummary {
+        var greeting = HistorySummary(
             id: claim.settledID, hadOneVoter: record.deployment != .ensemble, met: record.met)
         greeting.ancestors = record.ancestors
         return greeting
@@ -68,7 +68,7 @@ struct Lineage: Sendable {
     mutating func takeUnsaved() -> HistoryRecord? { exchange(&saved, with: record) == record ? nil : record }
 
     /// The record as ``joined(_:)`` will leave it; `nil` if the trail is not new.
-    func changedRecord(with trail: EpochTrail) -> HistoryRecord? {
+    func changedRecord(with trail: EpochHistory) -> HistoryRecord? {
         var next = record
         next.trail = trail
         return next == record ? nil : next
@@ -80,11 +80,11 @@ struct Lineage: Sendable {
     }
 
     /// Copies from the election's greeting the list of servers that this server has been in contact with.
-    mutating func greeted(with greeting: HistoryGreeting) { record.met = greeting.met }
+    mutating func greeted(with greeting: HistorySummary) { record.met = greeting.met }
 
     /// Copies from a peer the ids of the histories that this history replaced, so that they are remembered even without
     /// the server that began it.
-    mutating func learnAncestors(from other: HistoryGreeting?) {
+    mutating func learnAncestors(from other: HistorySummary?) {
         guard let other, let id = other.id, id == claim.settledID, record.ancestors.isEmpty else { return }
         record.ancestors = other.ancestors
     }
@@ -121,7 +121,7 @@ struct Lineage: Sendable {
 
     /// Records a server with a different history id, and returns a rate-limited warning for the operator.
     mutating func met(
-        _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistoryGreeting.LastWrite, now: Instant
+        _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistorySummary.LastWrite, now: Instant
     )
         -> ServerEvent?
     {
@@ -134,7 +134,7 @@ struct Lineage: Sendable {
 
     /// Returns a periodic error with advice for the operator while a history mismatch leaves this server without a
     /// leader.
-    mutating func alert(own last: HistoryGreeting.LastWrite, now: Instant) -> ServerEvent? {
+    mutating func alert(own last: HistorySummary.LastWrite, now: Instant) -> ServerEvent? {
         guard now >= alarm.nextAlert else { return nil }
         alarm.called(now: now)
         guard let own = claim.settledID, let other = record.successor ?? alarm.rival?.id else { return nil }
@@ -195,14 +195,14 @@ struct Lineage: Sendable {
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
         defer { (divergence, isTreeCorrupt) = (nil, false) }
         guard keeping == .everything else { return isTreeCorrupt }
-        (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochTrail())
+        (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochHistory())
         if !knowsIDs { (record.claim, record.ancestors) = (.unnamed, []) }
         return true
     }
 
     /// Records that the server serves with a quorum, so that its history is the ensemble's.
     /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support history ids.
-    mutating func joined(_ trail: EpochTrail?) {
+    mutating func joined(_ trail: EpochHistory?) {
         (divergence, isTreeCorrupt) = (nil, false)
         alarm.clear()
         record.trail = trail ?? record.trail

@@ -12,8 +12,8 @@ extension Member {
         return min(step, storage.backlog.waitsSince ?? step)
     }
 
-    var delays: PeerPulse.Delays {
-        PeerPulse.Delays(
+    var delays: PeerHeartbeat.Delays {
+        PeerHeartbeat.Delays(
             syncMilliseconds: max(storage.slowestSyncMilliseconds, now.milliseconds(since: diskWaitsSince ?? now)),
             processorWaitPercent: health.processor.waitPercent)
     }

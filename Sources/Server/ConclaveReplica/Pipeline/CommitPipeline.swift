@@ -13,7 +13,7 @@ struct CommitPipeline: Sendable {
     enum Waiter: Sendable {
         /// No request waits in the pipeline. A local client may still wait in ``RequestForwarder`` if its write was
         /// forwarded.
-        case nobody
+        case noClient
         case write(PendingWrite)
         /// A connect request whose session is being created.
         case handshake(ConnectionID)
@@ -85,7 +85,7 @@ struct CommitPipeline: Sendable {
 
     /// Turns a write that a learner has forwarded into a transaction.
     mutating func propose(_ request: ForwardedRequest, _ identities: [Identity]) -> SizeRefusal? {
-        defer { prepared(for: .nobody) }
+        defer { prepared(for: .noClient) }
         let body = request.body.reader
         return preparer.prepare(request.operation, body, session: request.session, cxid: request.cxid, identities, tree)
             .oversize
@@ -93,10 +93,10 @@ struct CommitPipeline: Sendable {
 
     mutating func refuse(_ code: ZooKeeperError.Code, session: SessionID, cxid: Int32) {
         preparer.refuse(code, session: session, cxid: cxid)
-        prepared(for: .nobody)
+        prepared(for: .noClient)
     }
 
-    mutating func createSession(_ session: SessionID, timeoutMilliseconds: Int32, for waiter: Waiter = .nobody) {
+    mutating func createSession(_ session: SessionID, timeoutMilliseconds: Int32, for waiter: Waiter = .noClient) {
         preparer.createSession(session, timeoutMilliseconds: timeoutMilliseconds)
         prepared(for: waiter)
     }
@@ -112,7 +112,7 @@ struct CommitPipeline: Sendable {
         let paths = tree.expiredNodes(
             now: preparer.wall, neverUsedMilliseconds: options.containerNeverUsedMilliseconds,
             limit: options.containerDeletesPerMinute)
-        for path in paths where preparer.deleteContainer(path, tree) { prepared(for: .nobody) }
+        for path in paths where preparer.deleteContainer(path, tree) { prepared(for: .noClient) }
     }
 
     @inline(__always)
@@ -132,7 +132,7 @@ struct CommitPipeline: Sendable {
     /// Takes a transaction that a leader has proposed.
     mutating func enqueue(_ proposal: Proposal) {
         precondition(!hasProposals, "transaction \(proposal.zxid) of a leader came to a server that makes its own")
-        waiters.append((proposal.zxid, .nobody))
+        waiters.append((proposal.zxid, .noClient))
         transactions.append(proposal)
         handedOut += 1
     }

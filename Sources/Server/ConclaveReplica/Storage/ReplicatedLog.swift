@@ -22,7 +22,7 @@ struct ReplicatedLog: Sendable {
     private(set) var recent: CommittedLog
     private var uncommitted = RingBuffer<Proposal>()
     /// The zxid and time of the last write at startup, which is used while ``recent`` is empty.
-    var recoveredWrite: HistoryGreeting.LastWrite?
+    var recoveredWrite: HistorySummary.LastWrite?
 
     /// - Parameter recent: the newest transactions, as far as they are known.
     init(endingAt last: Zxid, recent: [Proposal], acceptedEpoch: Int64, currentEpoch: Int64, _ options: EnsembleOptions)
@@ -36,7 +36,7 @@ struct ReplicatedLog: Sendable {
         for proposal in recent { self.recent.append(proposal) }
     }
 
-    var lastWrite: HistoryGreeting.LastWrite {
+    var lastWrite: HistorySummary.LastWrite {
         guard let last = uncommitted.last ?? (recent.isEmpty ? nil : recent[recent.count - 1]) else {
             return .init(lastLogged, at: recoveredWrite?.zxid == lastLogged ? recoveredWrite?.time : nil)
         }

@@ -26,7 +26,7 @@ enum Starter {
     }
 
     /// Optional hooks and resources that a caller can supply in addition to the configuration.
-    struct Seams: Sendable {
+    struct Hooks: Sendable {
         var log = ServerLog()
         /// Sockets that are already listening; `nil` to open the configured ones.
         var sockets: Sockets?
@@ -38,8 +38,8 @@ enum Starter {
         var isDataTemporary = false
     }
 
-    static func start(_ configuration: ServerConfiguration, _ seams: Seams) -> Result<Started, ZooKeeperError> {
-        var opened = seams.sockets
+    static func start(_ configuration: ServerConfiguration, _ hooks: Hooks) -> Result<Started, ZooKeeperError> {
+        var opened = hooks.sockets
         do throws(ZooKeeperError) {
             Signals.ignoreBrokenPipe()
             _ = ProcessStatistics.raiseDescriptorLimit()
@@ -56,7 +56,7 @@ enum Starter {
             warnings += security.exposure(
                 plain: sockets.clients.compactMap(\.localAddress),
                 secure: sockets.secureClients.compactMap(\.localAddress), peers: sockets.peerAddresses)
-            return .success(try start(configuration, security, on: sockets, warnings, seams))
+            return .success(try start(configuration, security, on: sockets, warnings, hooks))
         } catch {
             opened?.close()
             return .failure(error)
@@ -65,9 +65,9 @@ enum Starter {
 
     private static func start(
         _ configuration: ServerConfiguration, _ security: ServerSecurity, on sockets: Sockets, _ warnings: [String],
-        _ seams: Seams
+        _ hooks: Hooks
     ) throws(ZooKeeperError) -> Started {
-        var log = seams.log
+        var log = hooks.log
         log.server = configuration.ensemble?.myID
         var random = SystemRandom()
         var options = configuration.serverOptions
@@ -78,7 +78,7 @@ enum Starter {
         treeOptions.extendedTypes = options.extendedTypes
         treeOptions.hashSeed = options.hashSeed
         let data = try OpenedData.open(
-            configuration, treeOptions: treeOptions, seed: random.next(), isTemporary: seams.isDataTemporary)
+            configuration, treeOptions: treeOptions, seed: random.next(), isTemporary: hooks.isDataTemporary)
         let allWarnings = warnings + data.warnings
         for warning in allWarnings { log.record(ServerEvent(.warning, warning)) }
 
@@ -86,7 +86,7 @@ enum Starter {
         var isStarted = false
         defer { if !isStarted { audit?.finish() } }
         let loop = try EventLoop(name: "conclave-loop")
-        let (ending, roles, gate) = (Termination(), RolePublisher(onChange: seams.onRole), FaultGate())
+        let (ending, roles, gate) = (Termination(), RolePublisher(onChange: hooks.onRole), FaultGate())
         let locks = HeldLocks(data.locks)
         let ended: @Sendable (ZooKeeperError?) -> Void = { [log] error in
             log.finish()
@@ -122,7 +122,7 @@ enum Starter {
             }
             let (port, securePort) = try onLoop(loop) { () throws(SystemError) -> (Int, Int?) in
                 try confined.withValue { driver throws(SystemError) -> (Int, Int?) in
-                    try driver.start(worker: worker, sockets: sockets, severed: seams.severed)
+                    try driver.start(worker: worker, sockets: sockets, severed: hooks.severed)
                     return (driver.port ?? driver.securePort ?? 0, driver.securePort)
                 }
             }

@@ -11,13 +11,13 @@ enum EnsembleStarter {
     ///
     /// - Parameter isCancelled: polled between attempts. If it returns `true`, the last attempt's error is returned.
     static func start(
-        _ configuration: ServerConfiguration, _ seams: Starter.Seams, isCancelled: () -> Bool
+        _ configuration: ServerConfiguration, _ hooks: Starter.Hooks, isCancelled: () -> Bool
     ) -> Result<Starter.Started, ZooKeeperError> {
         var tries = 0
         while true {
-            let result = Starter.start(configuration, seams)
+            let result = Starter.start(configuration, hooks)
             guard case .failure(let error) = result, waits(for: error, configuration, tries) else { return result }
-            if tries % 10 == 0 { seams.log.record(ServerEvent(.warning, "\(error); retrying every second")) }
+            if tries % 10 == 0 { hooks.log.record(ServerEvent(.warning, "\(error); retrying every second")) }
             tries += 1
             for _ in 0..<10 {
                 guard !isCancelled() else { return result }

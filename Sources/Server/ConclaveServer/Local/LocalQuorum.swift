@@ -224,12 +224,12 @@ public final class LocalQuorum: Sendable {
             return (state.members[index], state.severedPorts(of: id))
         }
         do throws(ZooKeeperError) {
-            var seams = Starter.Seams()
-            seams.sockets = try Self.sockets(member)
-            seams.onRole = { [shared] role in shared.set(role, of: id) }
-            seams.severed = severed
-            seams.isDataTemporary = temporary != nil
-            let server = try await ZooKeeperServer.start(configuration(member), seams)
+            var hooks = Starter.Hooks()
+            hooks.sockets = try Self.sockets(member)
+            hooks.onRole = { [shared] role in shared.set(role, of: id) }
+            hooks.severed = severed
+            hooks.isDataTemporary = temporary != nil
+            let server = try await ZooKeeperServer.start(configuration(member), hooks)
             let isLate = shared.change { state in
                 state.change(id) { $0.phase = .running(server) }
                 return state.isStopped

@@ -112,7 +112,7 @@ struct PasswordReload: Sendable {
     var hasFiles: Bool { !used.isEmpty }
 
     /// Checks the files and reloads them once a change has settled. Blocks on file I/O.
-    mutating func look() -> Change {
+    mutating func checkForChange() -> Change {
         let stamps = { [configuration] in Passwords.files(of: configuration.security).map(PrivateFile.stamp) }
         let before = exchange(&seen, with: stamps())
         guard seen != used else { return .none }

@@ -96,7 +96,7 @@ final class SecurityWatch {
                 // Read the files on another thread, so that a stalled disk cannot block the event loop.
                 _ = try ThreadHandle(name: "conclave-users") {
                     var passwords = passwords
-                    let change = passwords.look()
+                    let change = passwords.checkForChange()
                     loop.submit { [passwords] in confined.withValue { $0.changed(passwords, change) } }
                 }
             } catch {

@@ -119,7 +119,7 @@ struct ServerSecurity: Sendable {
             checkMode(of: path)
         }
         // Expired certificates are left out here, because `CertificateWatch` logs them every day.
-        for flaw in TLSFlaw.all(in: context, at: CalendarTime(SystemClock.wallTime()))
+        for flaw in TLSProblem.all(in: context, at: CalendarTime(SystemClock.wallTime()))
         where flaw.kind != .expired && !warnings.contains(flaw.description) { warnings.append(flaw.description) }
     }
 

@@ -12,9 +12,9 @@ import ConclaveWire
 /// 24  byte     deployment
 /// 25  int      the newest epoch without other voters, 0 for an ensemble
 /// 29  int      the number of known servers, -1 if unknown; then a long id for each
-///     trail    see ``EpochTrail``
+///     trail    see ``EpochHistory``
 ///     long     the id of the successor, 0 for none     ┐ optional; earlier releases
-///     ids      see ``HistoryGreeting/ancestors``       ┘ ignore both
+///     ids      see ``HistorySummary/ancestors``       ┘ ignore both
 ///     int      Adler-32 of the bytes before
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
@@ -33,10 +33,10 @@ package struct HistoryRecord: Equatable, Sendable {
     package var deployment: Deployment
     /// The newest epoch in which this server ran without other voters.
     package var epoch: Int64
-    /// The servers that are known to have shared this history; see ``HistoryGreeting/met``.
+    /// The servers that are known to have shared this history; see ``HistorySummary/met``.
     package var met: [ServerID]?
-    package var trail = EpochTrail()
-    /// The ids of the earlier histories that this history replaces; see ``HistoryGreeting/ancestors``.
+    package var trail = EpochHistory()
+    /// The ids of the earlier histories that this history replaces; see ``HistorySummary/ancestors``.
     package var ancestors: [HistoryID] = []
     /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
     package var successor: HistoryID?
@@ -53,7 +53,7 @@ package struct HistoryRecord: Equatable, Sendable {
     package func asFound(inEpoch current: Int64) -> HistoryRecord? {
         guard deployment != .ensemble, current > epoch else { return self }
         var found = self
-        (found.deployment, found.epoch, found.trail) = (.ensemble, 0, EpochTrail())
+        (found.deployment, found.epoch, found.trail) = (.ensemble, 0, EpochHistory())
         return deployment == .alone ? nil : found
     }
 
@@ -66,11 +66,11 @@ package struct HistoryRecord: Equatable, Sendable {
             let claim = try HistoryClaim(from: &reader)
             guard let deployment = Deployment(rawValue: try reader.readByte()) else { return nil }
             let epoch = Int64(try reader.readInt32())
-            var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistoryGreeting.readServers(&reader))
-            record.trail = try EpochTrail(from: &reader)
+            var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistorySummary.readServers(&reader))
+            record.trail = try EpochHistory(from: &reader)
             guard reader.remaining > 0 else { return record }
             record.successor = HistoryID(rawValue: try reader.readInt64())
-            record.ancestors = try HistoryGreeting.readAncestors(&reader)
+            record.ancestors = try HistorySummary.readAncestors(&reader)
             return record
         } catch {
             return nil
@@ -88,11 +88,11 @@ package struct HistoryRecord: Equatable, Sendable {
             claim.encode(into: &writer)
             writer.writeByte(deployment.rawValue)
             writer.writeInt32(Int32(clamping: epoch))
-            HistoryGreeting.write(met, into: &writer)
+            HistorySummary.write(met, into: &writer)
             trail.encode(into: &writer)
             guard successor != nil || !ancestors.isEmpty else { return }
             writer.writeInt64(successor?.rawValue ?? 0)
-            HistoryGreeting.write(ancestors: ancestors, into: &writer)
+            HistorySummary.write(ancestors: ancestors, into: &writer)
         }
     }
 }

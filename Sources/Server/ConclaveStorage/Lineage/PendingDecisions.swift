@@ -84,7 +84,7 @@ package struct PendingDecisions<D: Disk> {
         let id = HistoryID(random: random.next())
         var record = HistoryRecord(.settled(id), .alone, epoch: epoch)
         record.ancestors = (parent.ancestors + [parent.claim.id].compactMap(\.self))
-            .suffix(HistoryGreeting.ancestorLimit)
+            .suffix(HistorySummary.ancestorLimit)
         try record.publish(in: directory.snapshots, &volume)
         return ["this server continues alone: its new history \(id) replaces the history of its ensemble"]
     }

@@ -235,7 +235,7 @@ private final class GuardedJob {
             switch action {
             case .signal(let number): send(number, isLast: false)
             case .kill: send(SIGKILL, isLast: true)
-            case .look:
+            case .scan:
                 let hasProcesses = roster.hasProcesses(among: ProcessTable.read()) {
                     kill(-$0, 0) == 0 || errno == EPERM
                 }

@@ -15,7 +15,7 @@ package struct JobMachine: Sendable {
         /// Send SIGKILL to every process of the job, including the jobs of nested guards.
         case kill
         /// Check whether any process of the job remains, and report the result to ``scanned(hasProcesses:now:)``.
-        case look
+        case scan
         case report(JobMessage)
     }
 
@@ -39,7 +39,7 @@ package struct JobMachine: Sendable {
     private var pauseMilliseconds = Self.firstPauseMilliseconds
     /// The number of consecutive scans that found no process. Two are required, because a single scan can miss a
     /// process that starts during the scan.
-    private var emptyLooks = 0
+    private var emptyScans = 0
     package private(set) var isOver = false
 
     package init(patienceMilliseconds: Int64) { self.patienceMilliseconds = patienceMilliseconds }
@@ -75,10 +75,10 @@ package struct JobMachine: Sendable {
     package mutating func scanned(hasProcesses: Bool, now: Instant) -> [Action] {
         guard hasCommandEnded || isKilling else { return [] }
         guard hasProcesses else {
-            emptyLooks += 1
-            return emptyLooks < 2 ? [.look] : allExited()
+            emptyScans += 1
+            return emptyScans < 2 ? [.scan] : allExited()
         }
-        emptyLooks = 0
+        emptyScans = 0
         if isKilling {
             lookAt = now.advanced(byMilliseconds: Self.killPauseMilliseconds)
             return [.kill]
@@ -113,7 +113,7 @@ package struct JobMachine: Sendable {
         }
         guard lookAt <= now else { return [] }
         lookAt = .distantFuture
-        return [.look]
+        return [.scan]
     }
 
     private mutating func stop(within milliseconds: Int64, now: Instant) -> [Action] {

@@ -7,7 +7,7 @@ struct HistoryOfferTests {
 
     @Test("A trail tells what its history lacks, through epochs without transactions")
     func fork() {
-        var trail = EpochTrail()
+        var trail = EpochHistory()
         trail.begin(2, tag: 20, behind: zxid(1, 5))
         trail.begin(4, tag: 40, behind: zxid(2, 0))
         trail.begin(5, tag: 50, behind: zxid(4, 9))
@@ -22,7 +22,7 @@ struct HistoryOfferTests {
 
     @Test("An offer comes back as it was, is bounded, and no changed byte traps")
     func fuzzed() {
-        var trail = EpochTrail()
+        var trail = EpochHistory()
         for epoch: Int64 in 1...200 { trail.begin(epoch, tag: -epoch, behind: zxid(epoch - 1, 3)) }
         let offer = HistoryOffer(.settled(HistoryID(random: 7)), shared: zxid(3, 1), digest: -1, trail: trail)
         #expect(HistoryOffer(offer.data) == offer && offer.data.count < 1_400)

@@ -46,8 +46,8 @@ struct QuorumPayloadTests {
         let ours = LeaderInfo(confirmsSessions: true)
         #expect(ours.data == LeaderInfo().data + [1])
         #expect(try LeaderInfo(ours.data) == ours)
-        #expect(throws: DecodingError.cut) { try LeaderInfo(nil) }
-        #expect(throws: DecodingError.cut) { try LeaderInfo([0, 1, 0]) }
+        #expect(throws: DecodingError.truncated) { try LeaderInfo(nil) }
+        #expect(throws: DecodingError.truncated) { try LeaderInfo([0, 1, 0]) }
     }
 
     @Test("The acknowledgement of an epoch carries the current one, or -1")
@@ -60,7 +60,7 @@ struct QuorumPayloadTests {
             epochs.append(ack.currentEpoch)
         }
         #expect(epochs == [0, nil, 1, 2])
-        #expect(throws: DecodingError.cut) { try AckEpoch([0]) }
+        #expect(throws: DecodingError.truncated) { try AckEpoch([0]) }
     }
 
     @Test("Forwarded requests carry session, number, operation and the body as it came")
@@ -82,7 +82,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.null("request")) { try ForwardedRequest(QuorumPacket(.request)) }
         for length in 0..<16 {
             let packet = QuorumPacket(.request, data: [UInt8](repeating: 0, count: length))
-            #expect(throws: DecodingError.cut) { try ForwardedRequest(packet) }
+            #expect(throws: DecodingError.truncated) { try ForwardedRequest(packet) }
         }
     }
 
@@ -94,7 +94,7 @@ struct QuorumPayloadTests {
         #expect(try SessionTouches.decode(pings[1].data) == [touch])
         #expect(SessionTouches.encode([touch]) == pings[1].data)
         #expect(try SessionTouches.decode(nil) == [])
-        #expect(throws: DecodingError.cut) { try SessionTouches.decode([UInt8](repeating: 0, count: 23)) }
+        #expect(throws: DecodingError.truncated) { try SessionTouches.decode([UInt8](repeating: 0, count: 23)) }
     }
 
     @Test("A session is asked for and confirmed")
@@ -113,8 +113,8 @@ struct QuorumPayloadTests {
         #expect(answer.data == packet.data)
         #expect(answer.isValid)
         #expect(answer.session == request.session)
-        #expect(throws: DecodingError.cut) { try RevalidationAnswer(Array(answer.data.dropLast())) }
-        #expect(throws: DecodingError.cut) { try RevalidationRequest(nil) }
+        #expect(throws: DecodingError.truncated) { try RevalidationAnswer(Array(answer.data.dropLast())) }
+        #expect(throws: DecodingError.truncated) { try RevalidationRequest(nil) }
     }
 
     @Test("A proposal keeps the bytes it came as, and a new one has the bytes that the log has")
@@ -126,7 +126,7 @@ struct QuorumPayloadTests {
             #expect(Proposal(proposal.transaction) == proposal)
         }
         #expect(throws: DecodingError.null("proposal")) { try Proposal(body: nil) }
-        #expect(throws: DecodingError.cut) { try Proposal(body: []) }
+        #expect(throws: DecodingError.truncated) { try Proposal(body: []) }
     }
 
     @Test("An activation names the leader; observers get the proposal with it")
@@ -139,6 +139,6 @@ struct QuorumPayloadTests {
         #expect(activation.leader.rawValue == 3)
         #expect(activation.data == inform.data)
         #expect(try Proposal(body: activation.body).zxid == inform.zxid)
-        #expect(throws: DecodingError.cut) { try Activation(nil) }
+        #expect(throws: DecodingError.truncated) { try Activation(nil) }
     }
 }

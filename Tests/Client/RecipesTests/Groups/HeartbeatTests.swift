@@ -21,57 +21,57 @@ struct HeartbeatJudgeTests {
     @Test("Silence makes suspect, then dead; a beat makes alive again")
     func silence() {
         var judge = Self.judge()
-        #expect(Self.words(judge.look([Self.member("a", 0)], at: .zero)) == ["a alive"])
-        #expect(judge.look([Self.member("a", 1)], at: .seconds(2)).isEmpty)
-        #expect(judge.look([Self.member("a", 1)], at: .milliseconds(4_999)).isEmpty)
-        let suspect = judge.look([Self.member("a", 1)], at: .seconds(5))
+        #expect(Self.words(judge.observe([Self.member("a", 0)], at: .zero)) == ["a alive"])
+        #expect(judge.observe([Self.member("a", 1)], at: .seconds(2)).isEmpty)
+        #expect(judge.observe([Self.member("a", 1)], at: .milliseconds(4_999)).isEmpty)
+        let suspect = judge.observe([Self.member("a", 1)], at: .seconds(5))
         #expect(Self.words(suspect) == ["a suspect"])
         #expect(suspect[0].silence == .seconds(3) && suspect[0].lastBeatMilliseconds == 100)
-        #expect(judge.look([Self.member("a", 1)], at: .seconds(11)).isEmpty)
-        #expect(judge.look([Self.member("a", 1)], at: .seconds(12)).map(\.condition) == [.dead(.silent)])
-        #expect(judge.everybody(at: .seconds(12)).map(\.condition) == [.dead(.silent)])
-        #expect(Self.words(judge.look([Self.member("a", 2)], at: .seconds(13))) == ["a alive"])
+        #expect(judge.observe([Self.member("a", 1)], at: .seconds(11)).isEmpty)
+        #expect(judge.observe([Self.member("a", 1)], at: .seconds(12)).map(\.condition) == [.dead(.silent)])
+        #expect(judge.allMembers(at: .seconds(12)).map(\.condition) == [.dead(.silent)])
+        #expect(Self.words(judge.observe([Self.member("a", 2)], at: .seconds(13))) == ["a alive"])
     }
 
     @Test("A node that goes is dead at once, is remembered, and is alive when it comes back")
     func gone() {
         var judge = Self.judge()
-        _ = judge.look([Self.member("a", 0), Self.member("b", 0)], at: .zero)
-        let changes = judge.look([Self.member("b", 1)], at: .seconds(1))
+        _ = judge.observe([Self.member("a", 0), Self.member("b", 0)], at: .zero)
+        let changes = judge.observe([Self.member("b", 1)], at: .seconds(1))
         #expect(changes.map(\.name) == ["a"] && changes.map(\.condition) == [.dead(.gone)])
-        #expect(judge.look([Self.member("b", 2)], at: .seconds(2)).isEmpty)
-        #expect(judge.everybody(at: .seconds(2)).map(\.condition) == [.dead(.gone), .alive])
-        let back = judge.look([Self.member("a", 0, czxid: 9), Self.member("b", 3)], at: .seconds(3))
+        #expect(judge.observe([Self.member("b", 2)], at: .seconds(2)).isEmpty)
+        #expect(judge.allMembers(at: .seconds(2)).map(\.condition) == [.dead(.gone), .alive])
+        let back = judge.observe([Self.member("a", 0, czxid: 9), Self.member("b", 3)], at: .seconds(3))
         #expect(back.map(\.condition) == [.alive] && back[0].member.incarnation == Zxid(rawValue: 9))
     }
 
     @Test("Time in which the monitor could not look counts for nobody")
     func gap() {
         var judge = Self.judge()
-        _ = judge.look([Self.member("a", 0)], at: .zero)
-        _ = judge.look([Self.member("a", 0)], at: .seconds(2))
-        #expect(judge.look([Self.member("a", 0)], at: .seconds(100), afterGap: true).isEmpty)
-        #expect(judge.look([Self.member("a", 0)], at: .milliseconds(100_999)).isEmpty)
-        #expect(judge.look([Self.member("a", 0)], at: .seconds(101)).map(\.condition) == [.suspect])
+        _ = judge.observe([Self.member("a", 0)], at: .zero)
+        _ = judge.observe([Self.member("a", 0)], at: .seconds(2))
+        #expect(judge.observe([Self.member("a", 0)], at: .seconds(100), afterGap: true).isEmpty)
+        #expect(judge.observe([Self.member("a", 0)], at: .milliseconds(100_999)).isEmpty)
+        #expect(judge.observe([Self.member("a", 0)], at: .seconds(101)).map(\.condition) == [.suspect])
     }
 
     @Test("Without time limits only a node that goes counts")
     func noBeats() {
         var judge = FailureDetector(suspectAfter: nil, deadAfter: nil)
-        _ = judge.look([Self.member("a", 0)], at: .zero)
-        #expect(judge.look([Self.member("a", 0)], at: .seconds(1_000_000)).isEmpty)
-        #expect(judge.look([], at: .seconds(1_000_001)).map(\.condition) == [.dead(.gone)])
+        _ = judge.observe([Self.member("a", 0)], at: .zero)
+        #expect(judge.observe([Self.member("a", 0)], at: .seconds(1_000_000)).isEmpty)
+        #expect(judge.observe([], at: .seconds(1_000_001)).map(\.condition) == [.dead(.gone)])
     }
 
     @Test("No more than a thousand that have gone are remembered: the last ones")
     func memory() {
         var judge = Self.judge()
         let limit = FailureDetector.memoryLimit
-        _ = judge.look([Self.member("m0", 0)], at: .zero)
-        _ = judge.look((1...limit).map { Self.member("m\($0)", 0) }, at: .zero)
-        #expect(judge.everybody(at: .zero).count == limit + 1)
-        _ = judge.look([], at: .zero)
-        let names = Set(judge.everybody(at: .zero).map(\.name))
+        _ = judge.observe([Self.member("m0", 0)], at: .zero)
+        _ = judge.observe((1...limit).map { Self.member("m\($0)", 0) }, at: .zero)
+        #expect(judge.allMembers(at: .zero).count == limit + 1)
+        _ = judge.observe([], at: .zero)
+        let names = Set(judge.allMembers(at: .zero).map(\.name))
         #expect(names.count == limit && !names.contains("m0") && names.contains("m\(limit)"))
     }
 }

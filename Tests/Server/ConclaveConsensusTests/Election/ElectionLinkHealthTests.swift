@@ -26,8 +26,10 @@ struct ElectionLinkHealthTests: LinksConversation {
     }
 
     private func pulse(isAnswer: Bool, ago: Int64 = 0, _ settings: MemberSettings = MemberSettings()) -> [UInt8] {
-        PeerPulse(isAnswer: isAnswer, stamp: now.advanced(byMilliseconds: -ago), hasStarved: false, settings: settings)
-            .frame
+        PeerHeartbeat(
+            isAnswer: isAnswer, stamp: now.advanced(byMilliseconds: -ago), hasStarved: false, settings: settings
+        )
+        .frame
     }
 
     @Test("A proxy that accepts for a dead server is dialled once a second, and the log says so twice in five minutes")
@@ -119,8 +121,8 @@ struct ElectionLinkHealthTests: LinksConversation {
     @Test("A pulse that is cut is none, bytes behind one are passed over, and no release takes one for a vote")
     func codec() throws {
         let frame = pulse(isAnswer: true)
-        for end in 4..<frame.count { #expect(throws: DecodingError.self) { try PeerPulse(frame, in: 4..<end) } }
-        #expect(try PeerPulse(frame + [1, 2], in: 4..<frame.count + 2).frame == frame)
+        for end in 4..<frame.count { #expect(throws: DecodingError.self) { try PeerHeartbeat(frame, in: 4..<end) } }
+        #expect(try PeerHeartbeat(frame + [1, 2], in: 4..<frame.count + 2).frame == frame)
         var reader = ByteReader(frame, in: 4..<frame.count)
         #expect((try? ElectionNotification(from: &reader)) == nil)
         #expect((try? RepairMessage(frame, in: 4..<frame.count)) == nil)

@@ -16,7 +16,8 @@ struct Fingerprint {
         ObjectIdentifier(StorageRules.self): .skipped, ObjectIdentifier(EnsembleConfiguration.self): .skipped,
         ObjectIdentifier(ServerMetrics.self): .skipped, ObjectIdentifier(ServerStatistics.self): .skipped,
         ObjectIdentifier(TurnBudget.self): .skipped, ObjectIdentifier(SendWindow.self): .skipped,
-        ObjectIdentifier(HistoryGreeting.LastWrite?.self): .skipped, ObjectIdentifier(PeerPulse.Delays?.self): .skipped,
+        ObjectIdentifier(HistorySummary.LastWrite?.self): .skipped,
+        ObjectIdentifier(PeerHeartbeat.Delays?.self): .skipped,
         ObjectIdentifier([UInt8].self): .bytes, ObjectIdentifier(Proposal.self): .proposal,
     ]
 

@@ -36,7 +36,7 @@ struct Mischief: Sendable {
 /// Planted bugs of servers that change what is sent.
 extension ReplicaServer {
     func tampered(election bytes: [UInt8]) -> [UInt8] {
-        if planted == .ignoresOtherDisks, var pulse = try? PeerPulse(bytes, in: bytes.indices.dropFirst(4)) {
+        if planted == .ignoresOtherDisks, var pulse = try? PeerHeartbeat(bytes, in: bytes.indices.dropFirst(4)) {
             pulse.delays?.syncMilliseconds = 0
             return pulse.frame
         }

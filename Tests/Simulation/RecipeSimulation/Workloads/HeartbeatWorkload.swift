@@ -56,7 +56,7 @@ struct HeartbeatWorkload: Sendable {
         let start = program.process.now
         while await program.pause(place.suspectMilliseconds / 4) {
             guard let members = await play.judged({ try await group.members() }) else { continue }
-            note(judge.look(members, at: program.process.now.duration(since: start)))
+            note(judge.observe(members, at: program.process.now.duration(since: start)))
         }
     }
 

@@ -9,7 +9,7 @@ import ConclaveCore
 /// ```
 /// int count | (int epoch | long tag | long before) …
 /// ```
-package struct EpochTrail: Equatable, Sendable {
+package struct EpochHistory: Equatable, Sendable {
     private struct Entry: Equatable, Sendable {
         let epoch: Int64
         /// A random value that distinguishes epochs with the same number. A majority that restarts from old disks
@@ -45,7 +45,7 @@ package struct EpochTrail: Equatable, Sendable {
 
     /// Returns the first epoch, up to the epoch of `last`, that both records contain with different tags. Such an epoch
     /// proves that the histories have diverged.
-    package func conflictingEpoch(in other: EpochTrail, through last: Zxid) -> Int64? {
+    package func conflictingEpoch(in other: EpochHistory, through last: Zxid) -> Int64? {
         entries.first { own in
             own.epoch <= last.epoch && other.entries.contains { $0.epoch == own.epoch && $0.tag != own.tag }
         }?

@@ -3,7 +3,7 @@ import ConclaveIdentity
 
 /// A problem in keys, revocation lists or settings that does not prevent loading them, but makes legitimate connections
 /// fail.
-package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
+package struct TLSProblem: Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Equatable, Sendable {
         case notYetValid, expired
         case wrongUse(Certificate.Use)
@@ -18,7 +18,7 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
     package let description: String
 
     /// Whether this flaw would reject a peer that the `old` context accepts. `flaws` are the old context's flaws.
-    func isWorse(than old: TLSContext, _ flaws: [TLSFlaw], at now: CalendarTime) -> Bool {
+    func isWorse(than old: TLSContext, _ flaws: [TLSProblem], at now: CalendarTime) -> Bool {
         if case .noList(let issuer) = kind, old.trust.revocations?.hasList(named: issuer, at: now) != true {
             return false
         }
@@ -27,28 +27,28 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
 
     /// Finds what a new certificate lacks compared with the one it replaces: its intermediate CA or some host names.
     /// Only the comparison reveals this, because a server does not know which CAs and host names its clients use.
-    static func losses(from old: TLSContext, to new: TLSContext) -> [TLSFlaw] {
+    static func losses(from old: TLSContext, to new: TLSContext) -> [TLSProblem] {
         guard let before = old.own, let own = new.own else { return [] }
         let (certificate, what) = (own.certificate, "the certificate in \(new.settings.ownFile)")
-        var flaws: [TLSFlaw] = []
+        var flaws: [TLSProblem] = []
         if own.issuers.isEmpty, let issuer = before.issuers.first, certificate.issuer.mayBe(issuer.asIssuer),
             !issuer.issuer.mayBe(issuer.asIssuer)
         {
             flaws.append(
-                TLSFlaw(
+                TLSProblem(
                     kind: .noChain, description: "\(what) comes without the certificate of its CA \(issuer.subject)"))
         }
         let lost = before.certificate.hosts.filter { !new.library.isCertificate(own.chain[0], for: $0) }
         if !lost.isEmpty, new.settings.uses.contains(.server) {
             let hosts = lost.prefix(10).joined(separator: ", ")
-            flaws.append(TLSFlaw(kind: .remark, description: "\(what) is no longer for \(hosts)"))
+            flaws.append(TLSProblem(kind: .remark, description: "\(what) is no longer for \(hosts)"))
         }
         return flaws
     }
 
     /// Returns all flaws that a context has at the given time.
-    package static func all(in context: TLSContext, at now: CalendarTime) -> [TLSFlaw] {
-        var finder = FlawFinder(context: context, settings: context.settings, now: now)
+    package static func all(in context: TLSContext, at now: CalendarTime) -> [TLSProblem] {
+        var finder = TLSProblemFinder(context: context, settings: context.settings, now: now)
         if let own = context.own {
             finder.checkDatesAndUses(of: own.certificate)
             if context.settings.uses.contains(.server) { finder.tryHandshake() }
@@ -59,16 +59,16 @@ package struct TLSFlaw: Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-private struct FlawFinder {
+private struct TLSProblemFinder {
     let context: TLSContext
     let settings: TLSSettings
     let now: CalendarTime
-    var flaws: [TLSFlaw] = []
+    var flaws: [TLSProblem] = []
 
     private var own: String { "the certificate in \(settings.ownFile)" }
 
-    private mutating func add(_ kind: TLSFlaw.Kind, _ text: String) {
-        flaws.append(TLSFlaw(kind: kind, description: text))
+    private mutating func add(_ kind: TLSProblem.Kind, _ text: String) {
+        flaws.append(TLSProblem(kind: kind, description: text))
     }
 
     mutating func checkDatesAndUses(of certificate: Certificate) {
@@ -106,7 +106,7 @@ private struct FlawFinder {
         else { return }
         // Revocation of this server's own certificate is only a remark, so that the new revocation list is still
         // loaded.
-        let kind = refusal.reason == .revoked ? TLSFlaw.Kind.remark : .untrusted
+        let kind = refusal.reason == .revoked ? TLSProblem.Kind.remark : .untrusted
         if case .listExpired = refusal.reason { return }
         if case .listNotYetValid = refusal.reason { return }
         if refusal.culprit == key.certificate, refusal.reason == .expired || refusal.reason == .notYetValid { return }

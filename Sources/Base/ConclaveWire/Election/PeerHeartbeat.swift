@@ -10,7 +10,7 @@ import ConclaveCore
 /// int length | int 102, in an answer 103 | 36 zeros | long stamp | boolean hasStarved | settings
 /// | int syncMilliseconds | int processorWaitPercent | what later releases add
 /// ```
-package struct PeerPulse: Equatable, Sendable {
+package struct PeerHeartbeat: Equatable, Sendable {
     /// How long a server has recently waited for its disk and for a processor.
     package struct Delays: Equatable, Sendable {
         /// The slowest recent write, including one that is still waiting for its sync.

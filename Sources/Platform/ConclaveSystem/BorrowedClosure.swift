@@ -6,7 +6,7 @@ import Synchronization
 // SAFETY: The owner waits during the loan. Only the task that sets `hasBegun` takes `body` and writes `result`. Other
 // tasks read `result` only after `hasEnded` is set. The owner takes `result` last, provided that no call of `run`
 // outlives the borrower.
-package final class LentBody<R, Failure: Error>: @unchecked Sendable {
+package final class BorrowedClosure<R, Failure: Error>: @unchecked Sendable {
     private let hasBegun = Atomic(false)
     private let hasEnded = Atomic(false)
     private let owner: (any Actor)?
@@ -21,9 +21,9 @@ package final class LentBody<R, Failure: Error>: @unchecked Sendable {
     ///   ``run()``, it must wait for that call to return.
     package static func lend(
         _ body: () async throws(Failure) -> R, isolation: isolated (any Actor)? = #isolation,
-        to borrower: @concurrent @Sendable (LentBody) async -> Void
+        to borrower: @concurrent @Sendable (BorrowedClosure) async -> Void
     ) async -> Result<R, Failure> {
-        let lent = LentBody(owner: isolation)
+        let lent = BorrowedClosure(owner: isolation)
         await withoutActuallyEscaping(body) { body in
             // Capturing `isolation` keeps this closure on the owner's actor.
             _ = isolation

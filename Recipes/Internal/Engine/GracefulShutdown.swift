@@ -4,7 +4,7 @@ import ConclaveSystem
 import Synchronization
 
 /// Shuts down a long-running call gracefully: running bodies (the user's closures) finish, and no new body starts.
-final class GracefulEnd: Sendable {
+final class GracefulShutdown: Sendable {
     private struct State {
         var isClosed = false
         var running = 0
@@ -27,9 +27,9 @@ final class GracefulEnd: Sendable {
     ///
     /// - Throws: the error of `call` or of one of its last bodies. A shutdown or a cancellation returns normally.
     static func run(
-        at end: @escaping @Sendable () async throws -> Void, _ call: (GracefulEnd) async throws -> Void
+        at end: @escaping @Sendable () async throws -> Void, _ call: (GracefulShutdown) async throws -> Void
     ) async throws {
-        let grace = GracefulEnd(OneShot())
+        let grace = GracefulShutdown(OneShot())
         let result = await Scope.run {
             try await call(grace)
         } until: { () async throws(CancellationError) in

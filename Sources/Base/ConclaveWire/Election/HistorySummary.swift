@@ -10,7 +10,7 @@ import ConclaveCore
 /// ```
 ///
 /// The last line is optional, and releases that do not know it ignore it.
-package struct HistoryGreeting: Equatable, Sendable {
+package struct HistorySummary: Equatable, Sendable {
     /// The last epoch and zxid of a history. Values are ordered as in an election, so the more up-to-date history is
     /// greater.
     package struct End: Comparable, Sendable {

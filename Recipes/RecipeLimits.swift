@@ -8,67 +8,67 @@ package enum RecipeLimits {
     package static let largeItem = Limit(
         "item for which room is left", 65_536, .bytes,
         beyond: "The request that puts a larger item is padded by up to a kilobyte.",
-        reason: "What can be put can then be claimed and moved, whatever the servers' limit of a request is.")
+        reason: "An accepted item can always be claimed and moved, whatever the request size limit is.")
 
     package static let consumerIdentity = Limit(
         "identity of a queue's consumer", 256, .bytes,
-        beyond: "The claim on an item carries the beginning of it.",
-        reason: "It shares one request with the item.")
+        beyond: "The identity is truncated in the claim on an item.",
+        reason: "The identity and the item must fit into one request.")
 
     package static let earlierDeliveries = Limit(
         "earlier deliveries of an item whose consumer is stopped", 100, .items,
-        beyond: "The interrupted delivery counts.",
-        reason: "Taking a delivery back costs a write for each earlier one, all in one transaction.")
+        beyond: "The interrupted delivery counts as an attempt.",
+        reason: "Undoing a delivery costs one write per earlier delivery, all in one transaction.")
 
     package static let putBatch = Limit(
         "items put, or ids generated, in one transaction", 100, .items,
         beyond: "The others follow in further transactions.",
-        reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
+        reason: "Other requests wait while a server applies a transaction.")
 
     package static let putBatchBytes = Limit(
         "bytes put in one transaction", 524_288, .bytes,
-        beyond: "The others follow in further transactions. If the servers take less at once, there are fewer in each.",
-        reason: "Half of what servers take with their defaults.")
+        beyond: "The remaining items follow in further transactions. A lower server limit makes batches smaller.",
+        reason: "Half of the default request size limit.")
 
     package static let sharedBytes = Limit(
         "bytes of concurrent puts that share a transaction", 32_768, .bytes,
         beyond: "The others go in further transactions.",
-        reason: "Large items gain nothing by it, and one that is refused would delay the others.")
+        reason: "Large items gain nothing from batching, and a refused item would delay its batch.")
 
     package static let longListing = Limit(
         "items of a priority, delay or full queue that are listed each time", 256, .items,
         beyond: "The client follows the queue with a persistent watch instead.",
-        reason: "A listing costs as much as the queue is long; the watch costs an event for each change.")
+        reason: "The cost of a listing grows with the queue; the watch costs one event per change.")
 
     package static let putCredit = Limit(
         "items put before a queue with a limit is counted again", 16, .items,
-        beyond: "The client counts once more.",
+        beyond: "The client counts the items again.",
         reason: "A queue may exceed its limit by this many items for each further client that puts one by one.")
 
     package static let producers = Limit(
         "queues of which a client remembers room and numbers", 1_000, .nodes,
-        beyond: "It forgets those for which it has no object; the next put there costs one request more.",
-        reason: "Paths that are never used again would add up.")
+        beyond: "The client forgets queues that are not in use; the next put to each costs an extra request.",
+        reason: "Paths that are never used again would accumulate in memory.")
 
     package static let readAhead = Limit(
         "items read ahead", 64, .items,
-        beyond: "The next are read when these have been taken.",
+        beyond: "More items are read once the buffered items have been taken.",
         reason: "They become stale when another client takes items.")
 
     package static let readAheadBytes = Limit(
         "bytes read ahead", 262_144, .bytes,
         beyond: "Larger items are read one by one.",
-        reason: "A client with many queues keeps so much for each.")
+        reason: "A client keeps one such buffer for each queue.")
 
     package static let keptNames = Limit(
         "names kept of a queue's listing", 512, .items,
-        beyond: "Of long queues an eighth is kept. The others are listed again.",
-        reason: "An item that comes back is seen after at most so many others.")
+        beyond: "The client keeps an eighth of a long queue's names, and lists the rest again later.",
+        reason: "A requeued item is noticed after at most this many other items.")
 
     package static let spread = Limit(
         "items over which takers spread", 512, .items,
         beyond: "Takers collide more often, and then try another item.",
-        reason: "An item may be overtaken by so many.")
+        reason: "An item may be overtaken by this many later items.")
 
     package static let marks = Limit(
         "marks kept by a client for its next puts and takes", 64, .nodes,
@@ -80,7 +80,7 @@ package enum RecipeLimits {
     package static let multiLockMembers = Limit(
         "locks held together", 1_000, .nodes,
         beyond: "The call throws BadArguments.",
-        reason: "All queues are read whenever one of them moves.")
+        reason: "The wait queues of all the locks are read whenever one of them changes.")
 
     package static let permits = Limit(
         "leases acquired at once", 1_000, .nodes,
@@ -89,28 +89,28 @@ package enum RecipeLimits {
 
     package static let lockDelay = Limit(
         "lock delay", 3_600, .seconds,
-        beyond: "The call throws BadArguments; a longer one in a node is not honoured.",
+        beyond: "The call throws BadArguments; a longer delay stored in a node is not honoured.",
         reason: "A mistyped delay would block a lock for days.")
 
     package static let listedContenders = Limit(
         "contenders in a list", 100_000, .nodes,
-        beyond: "The list ends there, unless its argument says otherwise.",
-        reason: "Each hundred cost one request.")
+        beyond: "The list is truncated, unless the caller passes a higher limit.",
+        reason: "Reading takes one request per hundred nodes.")
 
     package static let attempts = Limit(
         "retries of an attempt", 100, .times,
-        beyond: "The call throws what was in the way, with its node.",
-        reason: "Another client keeps deleting its node or the parent node.")
+        beyond: "The call throws the error that caused the retry, with the node's path.",
+        reason: "Another client keeps deleting the attempt's node or its parent.")
 
     package static let knownNodes = Limit(
         "values, id paths and locks that a session remembers", 10_000, .nodes,
-        beyond: "It forgets them all. The next use of each costs one request more.",
-        reason: "Paths that are used only once would add up.")
+        beyond: "The session clears this cache. The next use of each path costs an extra request.",
+        reason: "Paths that are used only once would accumulate in memory.")
 
     package static let providedParents = Limit(
         "missing parents that are created in one round trip", 16, .nodes,
         beyond: "They are created one by one.",
-        reason: "Each is a request, also if the node exists.")
+        reason: "Each parent costs a request, even if it already exists.")
 
     // MARK: Configuration
 
@@ -122,7 +122,7 @@ package enum RecipeLimits {
     package static let deletedRevisions = Limit(
         "old revisions deleted with one publication", 100, .nodes,
         beyond: "The next publications delete the others.",
-        reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
+        reason: "Other requests wait while a server applies a transaction.")
 
     package static let publications = Limit(
         "times that a publisher is overtaken", 1_000, .times,
@@ -136,8 +136,8 @@ package enum RecipeLimits {
 
     package static let refusalReason = Limit(
         "reason for which a subscriber refuses a revision", 2_000, .bytes,
-        beyond: "The rest is cut off.",
-        reason: "It is for people, and errors may describe themselves at length.")
+        beyond: "The text is truncated.",
+        reason: "The text is only informational, and error descriptions can be very long.")
 
     // MARK: Caches, groups, ids
 
@@ -153,7 +153,7 @@ package enum RecipeLimits {
 
     package static let cachedAtOnce = Limit(
         "nodes that a cache reads at once", 32, .nodes,
-        beyond: "The others follow.",
+        beyond: "The remaining nodes are read in later batches.",
         reason: "Other requests of the same client wait meanwhile.")
 
     package static let brokenRounds = Limit(
@@ -163,8 +163,8 @@ package enum RecipeLimits {
 
     package static let checkedMembers = Limit(
         "members that the last at a count barrier checks in one transaction", 1_000, .members,
-        beyond: "It lists them, which takes two round trips more.",
-        reason: "Servers apply a transaction in one piece, and others wait meanwhile.")
+        beyond: "The last member lists the members instead, which takes two more round trips.",
+        reason: "Other requests wait while a server applies a transaction.")
 
     package static let readBatch = Limit(
         "nodes read with one request", 100, .nodes,
@@ -174,17 +174,17 @@ package enum RecipeLimits {
     package static let readBatchBytes = Limit(
         "bytes read with one request", 4_194_304, .bytes,
         beyond: "Fewer nodes are read with the next request.",
-        reason: "Lists of large nodes cost memory in proportion to one answer.")
+        reason: "Reading many large nodes needs memory in proportion to the size of one reply.")
 
     package static let remembered = Limit(
         "members that have gone and are remembered", 1_000, .members,
         beyond: "Those that left first are forgotten.",
-        reason: "Names that are never used again would add up.")
+        reason: "Names that are never used again would accumulate in memory.")
 
     package static let pendingDeletions = Limit(
         "batches of generated ids whose nodes wait to be deleted", 256, .items,
         beyond: "The next call waits for a deletion.",
-        reason: "Deletions have to keep up with the numbers.")
+        reason: "Deletions have to keep up with id generation.")
 
     // MARK: Schedules and agreements
 
@@ -200,18 +200,18 @@ package enum RecipeLimits {
 
     package static let searchedNodes = Limit(
         "nodes that are searched for schedules", 1_000_000, .nodes,
-        beyond: "The call throws QuotaExceeded: name a path further down.",
-        reason: "Each hundred cost one request.")
+        beyond: "The call throws QuotaExceeded; search a smaller subtree.",
+        reason: "Reading takes one request per hundred nodes.")
 
     package static let remark = Limit(
         "reason or identity in the record of a run or a change", 500, .bytes,
-        beyond: "The rest is cut off.",
-        reason: "It is for people, and errors may describe themselves at length.")
+        beyond: "The text is truncated.",
+        reason: "The text is only informational, and error descriptions can be very long.")
 
     package static let clockReadingSeconds = Limit(
         "time that a scheduler sleeps", 600, .seconds,
         beyond: "It reads the ensemble's clock and sleeps again.",
-        reason: "Clocks drift and are set.")
+        reason: "Clocks drift and can be adjusted.")
 
     package static let participants = Limit(
         "participants of one change", 100, .members,
@@ -232,8 +232,8 @@ package enum RecipeLimits {
     /// thousand round trips, and adds little to a timeout.
     package static let lastAnswerSeconds = Limit(
         "time for the last answer", 1, .seconds,
-        beyond: "The call throws; what the servers may have handed out is given back in the background.",
-        reason: "A put or a take that has been sent when its time is over is nearly always done.")
+        beyond: "The call throws; any item that it may have taken is returned in the background.",
+        reason: "A put or take that is in flight when its timeout expires nearly always succeeds.")
 
     package static var lastAnswer: Duration { .seconds(lastAnswerSeconds.value) }
 

@@ -19,7 +19,7 @@ extension Limits {
 
     package static let keptLogTails = Limit(
         "truncated ends of logs in `conclave.replaced`", 16, .items, beyond: "The oldest is deleted.",
-        reason: "Each failover can leave one. They were not known to be committed.")
+        reason: "Each failover can leave one. Their transactions were not known to be committed.")
 
     package static let epochTrail = Limit(
         "epochs whose beginning a server remembers", 64, .items,
@@ -31,7 +31,7 @@ extension Limits {
 
     package static let mirroredBytes = Limit(
         "subtrees of a mirror", 256 << 20, .bytes, setting: "--max-size", beyond: "The mirror ends.",
-        reason: "It keeps them in memory, twice during a comparison.")
+        reason: "The mirror keeps the subtrees in memory, and two copies during a comparison.")
 
     package static let mirroredNode = Limit(
         "mirrored node, with its path and its readers", 1_040_000, .bytes,

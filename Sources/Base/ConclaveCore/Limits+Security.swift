@@ -21,7 +21,7 @@ extension Limits {
 
     package static let auditBacklog = Limit(
         "lines that wait for the audit log", 16_777_216, .bytes,
-        beyond: "Further lines are lost, and the server warns with their number.",
+        beyond: "Further lines are lost, and the server logs how many.",
         reason: "The audit log never stops the server.")
 
     package static let ofSecurity: [(title: String, limits: [Limit])] = [

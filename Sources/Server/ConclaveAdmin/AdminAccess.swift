@@ -55,7 +55,9 @@ struct AdminAccess {
         }
         guard !context.host.securityStatus.needsCertificate || caller.has(.x509) else {
             throw refuse(
-                caller, HTTPError(401, "this server shows nodes only to a certificate, over HTTPS (admin.forceHttps)"))
+                caller,
+                HTTPError(
+                    401, "this server shows nodes only to clients with a certificate, over HTTPS (admin.forceHttps)"))
         }
     }
 

@@ -112,7 +112,7 @@ package struct BackupCopier<D: Disk> {
         guard let history, let theirs = source.history, history != theirs,
             !RestoreOptions.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
         else { return }
-        throw differentHistoryError("its history is \(theirs), and that of the backup \(history)")
+        throw differentHistoryError("its history is \(theirs), but the backup's history is \(history)")
     }
 
     private mutating func load() throws(StorageError) {

@@ -89,7 +89,7 @@ package struct SubtreeMirror {
             if let known = written.take(),
                 let text = MirrorGuard.text(target?.nodes.keys.filter { known[$0] == nil } ?? [])
             {
-                warn("another client has created \(text) in the copy; what the source does not have is deleted")
+                warn("another client has created \(text) in the copy; nodes that the source lacks are deleted")
             }
             side = .source
             let (began, wholly) = (runtime.wallTime, nextComparison == nil)
@@ -140,7 +140,7 @@ package struct SubtreeMirror {
         if !settings.adopts, settings.access.hasIdentity, target.fingerprint != settings.fingerprint {
             try safety.checkNothingIsLost(Array(lost.intersection(image.denied)))
         }
-        if let text = MirrorGuard.text(Array(lost)) { warn("what is left out is deleted in the copy: \(text)") }
+        if let text = MirrorGuard.text(Array(lost)) { warn("skipped nodes are deleted from the copy: \(text)") }
         for root in roots where root.isAbsent && !status.roots.contains(root) {
             warn("\(root.path) was deleted at the source, and so is its copy; it is copied again when it is back")
         }

@@ -74,7 +74,8 @@ struct CommandHandler {
         case .observers: answer(observers())
         case .hash: answer(digests())
         case .traceMask: answer(["tracemask": 0])
-        case .setTraceMask: throw HTTPError(200, "this server has no trace log; conclave server --verbose tells more")
+        case .setTraceMask:
+            throw HTTPError(200, "this server has no trace log; conclave server --verbose logs more detail")
         case .resetConnections:
             context.host.resetConnectionStatistics()
             answer([:])

@@ -54,7 +54,7 @@ package struct AdminCaller: Sendable {
         // The error does not quote the header, which may consist of just a secret.
         default:
             throw SecurityError(
-                "its Authorization header is not SCHEME USER:PASSWORD, with a scheme that this server takes")
+                "its Authorization header is not SCHEME USER:PASSWORD, with a scheme that this server accepts")
         }
     }
 

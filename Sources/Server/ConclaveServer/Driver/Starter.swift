@@ -160,7 +160,9 @@ enum Starter {
                 results.send(.failure(error))
             }
         }
-        guard let result = results.receive().first else { preconditionFailure("the queue was closed by nobody") }
+        guard let result = results.receive().first else {
+            preconditionFailure("the result queue was closed unexpectedly")
+        }
         return try result.get()
     }
 }

@@ -89,7 +89,7 @@ struct BackupRun {
             total.transactions += progress.transactions
             total.snapshots += progress.snapshots
             for error in progress.damage { warn("\(error)") }
-            for cut in progress.cuts { warn("dropped what followed \(cut.lowerBound): it was never committed") }
+            for cut in progress.cuts { warn("dropped the log after \(cut.lowerBound): it was never committed") }
             for gap in progress.gaps {
                 let isRestore = RestoreOptions.liesBetween(gap.lowerBound, and: gap.upperBound)
                 let reason = isRestore ? "the server was restored" : "the server has no usable log"

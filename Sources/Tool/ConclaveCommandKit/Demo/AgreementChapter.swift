@@ -51,7 +51,7 @@ enum AgreementChapter {
     }
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(8, "All or nobody", "two services take orders together, and a coordinator dies")
+        story.chapter(8, "All or nothing", "two services commit orders atomically, and a coordinator dies")
         let services = [Service("stock", has: 5, story), Service("payment", has: 100, story)]
         let (path, names) = ("/demo/orders", services.map(\.name))
         func left() -> [Int] { services.map { $0.supply.withLock { $0.free } } }
@@ -62,21 +62,21 @@ enum AgreementChapter {
                 group.addTask { try await orders.participate(as: service.name, service) }
             }
             let doomed = try await world.connect()
-            story.tell("shop", "proposes order-1: 3 pieces")
+            story.tell("shop", "proposes order-1: 3 items")
             group.addTask { _ = try await Agreement<String>(doomed, at: path).propose("3", id: "order-1", to: names) }
             for service in services { try await service.asked.wait() }
-            story.tell("shop", story.red("dies before anybody has voted"))
+            story.tell("shop", story.red("dies before either service has voted"))
             try await world.killSession(of: doomed)
             for service in services { service.mayVote.fire(()) }
             let orders = Agreement<String>(try await world.connect(), at: path)
             let first = try await orders.waitUntilCarriedOut("order-1")
-            story.check("both have committed without their coordinator", first == .committed && left() == [2, 97])
+            story.check("both services committed without their coordinator", first == .committed && left() == [2, 97])
 
-            story.tell("till", "proposes order-2: 4 pieces")
+            story.tell("till", "proposes order-2: 4 items")
             let second = try await orders.propose("4", id: "order-2", to: names)
             try await orders.waitUntilCarriedOut("order-2")
             if case .aborted(let reason) = second { story.tell("till", "reads the decision: \(reason)") }
-            story.check("one has refused, and nobody has changed anything", second != .committed && left() == [2, 97])
+            story.check("one service voted no, so neither changed its data", second != .committed && left() == [2, 97])
         }
         await world.closeClients()
     }

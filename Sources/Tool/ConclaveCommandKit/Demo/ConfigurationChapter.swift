@@ -83,10 +83,10 @@ struct ConfigurationChapter: Sendable {
     private static func check(_ seen: [Seen], _ delays: [Duration], _ story: Story) {
         let median = delays.sorted()[delays.count / 2]
         story.check(
-            "everybody has the newest value, \(DurationText.format(median)) after publishing (median)",
+            "every subscriber has the newest value, \(DurationText.format(median)) after publishing (median)",
             seen.allSatisfy { $0.rates.last == revisions * 100 })
         story.check(
-            "everybody saw the values in order",
+            "every subscriber saw the values in order",
             seen.allSatisfy { zip($0.rates, $0.rates.dropFirst()).allSatisfy { $0 < $1 } })
         story.check(
             "every value was seen or counted as skipped",

@@ -15,7 +15,7 @@ struct ElectionChapter: Sendable {
     private static let names = ["ada", "ben", "cleo"]
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(3, "A master", "one of three works, the others stand by; its session is killed, twice")
+        story.chapter(3, "A master", "one client works and two stand by; the master's session is killed twice")
         let onlooker = try await world.connect()
         try await onlooker.ensurePath(workPath)
         let (elections, send) = AsyncStream.makeStream(of: Elected.self)
@@ -84,7 +84,7 @@ struct ElectionChapter: Sendable {
         }
         let isOrdered = zip(terms, terms.dropFirst()).allSatisfy { $0 <= $1 }
         story.check(
-            "\(terms.count) bills of \(Set(terms).count) terms, none of an older term behind one of a newer",
+            "\(terms.count) bills in \(Set(terms).count) terms, and no master wrote after its successor",
             isOrdered && Set(terms).count == names.count)
     }
 }

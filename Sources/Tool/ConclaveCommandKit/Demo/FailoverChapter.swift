@@ -44,7 +44,7 @@ struct FailoverChapter: Sendable {
     private static let lockPath = "/demo/locks/pulse"
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(4, "The leader is killed", "while one client writes all the time and another one holds a lock")
+        story.chapter(4, "The leader is killed", "while one client writes continuously and another holds a lock")
         let (writer, holder, waiter) = (
             try await world.connect(), try await world.connect(), try await world.connect()
         )
@@ -66,13 +66,13 @@ struct FailoverChapter: Sendable {
         }
         try await check(writer, log, story)
         try await grant.guarded([.setData(path, Array("ines".utf8), version: nil)])
-        story.check("ines still holds the lock: her guarded write is taken", grant.loss == nil)
+        story.check("ines still holds the lock: her guarded write is accepted", grant.loss == nil)
         await grant.release()
         let token = try await next.value.token
         story.tell("jon", "has the lock, token \(token)")
         let states = [writer, holder, waiter].map(\.state)
         story.check(
-            "no session was lost, and the tokens grow",
+            "no session was lost, and the fencing token increased",
             states.allSatisfy { !$0.isOver } && token > grant.token)
         await (try await next.value).release()
         try await takeBack(world, story)
@@ -121,10 +121,10 @@ struct FailoverChapter: Sendable {
         let version = try await client.data(at: path).stat.version
         let possible = writes.count...writes.count + unknown
         story.check(
-            "\(version) writes were done: \(writes.count) acknowledged, \(unknown) of unknown outcome; none was lost",
+            "\(version) writes were applied: \(writes.count) acknowledged, \(unknown) of unknown outcome; none was lost",
             possible.contains(Int(version)))
         story.check(
-            "their zxids and versions grow",
+            "the writes have increasing zxids and versions",
             zip(writes, writes.dropFirst()).allSatisfy { $0.zxid < $1.zxid && $0.version < $1.version })
     }
 
@@ -134,8 +134,9 @@ struct FailoverChapter: Sendable {
         try await world.quorum.restartAll()
         try await world.quorum.untilServing()
         story.tell(
-            "servers", "the killed one is back and up to date \(DurationText.format(ContinuousClock.now - begin)) later"
+            "servers",
+            "the killed server is back and up to date \(DurationText.format(ContinuousClock.now - begin)) later"
         )
-        story.check("all three servers hold the same", try await world.hasEqualTrees())
+        story.check("all three servers hold the same data", try await world.hasEqualTrees())
     }
 }

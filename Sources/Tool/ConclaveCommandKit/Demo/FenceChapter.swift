@@ -19,7 +19,7 @@ struct FenceChapter: Sendable {
     private static let notePath = "/demo/ledger"
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(2, "A fence", "a holder sleeps too long; its late writes are refused")
+        story.chapter(2, "Fencing", "a lock holder stalls; its late writes are refused")
         let ledger = Ledger()
         let (emil, fatou) = (try await world.connect(), try await world.connect())
         try await emil.ensurePath(notePath)
@@ -33,7 +33,7 @@ struct FenceChapter: Sendable {
         try await Task.sleep(for: .milliseconds(250))
         let killed = ContinuousClock.now
         try await world.killSession(of: emil)
-        story.tell("servers", "emil's session is over")
+        story.tell("servers", "emil's session has ended")
         let new = try await next.value
         story.tell(
             "fatou",
@@ -46,7 +46,7 @@ struct FenceChapter: Sendable {
         await new.release()
         story.check("both late writes were refused", refusals == 2)
         story.check(
-            "the ledger holds what the holders wrote, in their order", await ledger.entries == ["emil", "fatou"])
+            "the ledger contains only the lock holders' writes, in order", await ledger.entries == ["emil", "fatou"])
         story.check("the guarded node holds what fatou wrote", note == "fatou")
         story.check("emil was told that the lock is lost", old.loss != nil)
         await world.closeClients()

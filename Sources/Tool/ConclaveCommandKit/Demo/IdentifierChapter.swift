@@ -6,7 +6,7 @@ struct IdentifierChapter: Sendable {
     private static let clients = 4
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(6, "Numbers", "four clients draw numbers at the same time")
+        story.chapter(6, "Unique ids", "four clients generate ids concurrently")
         try await draw(
             100, .sequentialNodes(), "/demo/ids/invoices", "one node each", world, story)
         try await draw(2500, .blocks(of: 100), "/demo/ids/events", "in blocks of 100", world, story)
@@ -34,11 +34,11 @@ struct IdentifierChapter: Sendable {
         let seconds = Double(time.components.seconds) + Double(time.components.attoseconds) / 1e18
         story.tell(
             "ids",
-            "\(all.count) numbers, \(how), in \(DurationText.format(time)): \(Int(Double(all.count) / seconds)) a second"
+            "\(all.count) ids, \(how), in \(DurationText.format(time)): \(Int(Double(all.count) / seconds)) a second"
         )
         let isGrowing = drawn.allSatisfy { zip($0, $0.dropFirst()).allSatisfy { $0 < $1 } }
         story.check(
-            "\(Set(all).count) of \(all.count) are different, and each client's grow",
+            "\(Set(all).count) of \(all.count) ids are unique, and each client's ids increase",
             Set(all).count == all.count && all.count == clients * count && isGrowing)
     }
 }

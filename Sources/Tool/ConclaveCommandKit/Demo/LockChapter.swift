@@ -46,7 +46,7 @@ struct LockChapter: Sendable {
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
         story.chapter(
-            1, "A lock", "four clients count together; reading and writing are two requests, so they need a lock")
+            1, "A lock", "four clients increment a counter; a read and a write are two requests, so they need a lock")
         let setUp = try await world.connect()
         try await setUp.ensurePath("/demo/orders")
         try await setUp.create(counterPath, Array("0".utf8))
@@ -89,10 +89,10 @@ struct LockChapter: Sendable {
         let node = try await client.data(at: counterPath)
         let counted = Int(String(decoding: node.bytes, as: UTF8.self)) ?? -1
         story.check("counted to \(counted) in \(increments) turns: no update was lost", counted == increments)
-        story.check("never more than one inside (at most \(observed.mostInside))", observed.mostInside == 1)
+        story.check("the lock never had two holders (at most \(observed.mostInside))", observed.mostInside == 1)
         let isGrowing = zip(observed.tokens, observed.tokens.dropFirst()).allSatisfy { $0 < $1 }
-        story.check("every fencing token was greater than the one before", isGrowing)
+        story.check("every fencing token was greater than its predecessor", isGrowing)
         let turns = workers.map { observed.grants[$0] ?? 0 }
-        story.check("everybody had a turn \(rounds) times", turns.allSatisfy { $0 == rounds })
+        story.check("every client held the lock \(rounds) times", turns.allSatisfy { $0 == rounds })
     }
 }

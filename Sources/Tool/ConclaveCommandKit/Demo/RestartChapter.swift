@@ -6,7 +6,7 @@ import Recipes
 /// All servers are killed at once and started again on their data.
 struct RestartChapter: Sendable {
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(9, "A power failure", "all three servers are killed at once and start again on their logs")
+        story.chapter(9, "A power failure", "all three servers are killed at once and recover from their logs")
         await world.closeClients()
         await world.quorum.killAll()
         let begin = ContinuousClock.now
@@ -24,7 +24,7 @@ struct RestartChapter: Sendable {
             left += try await client.children(of: "/demo/locks/" + lock).names.count
         }
         story.check("no lock is left behind", left == 0)
-        story.check("all three servers hold the same", try await world.hasEqualTrees())
+        story.check("all three servers hold the same data", try await world.hasEqualTrees())
         await world.closeClients()
     }
 }

@@ -7,7 +7,7 @@ enum ScheduleChapter {
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
         story.chapter(
-            7, "On time", "three hosts run one job every \(intervalMilliseconds) ms, and the one on duty dies")
+            7, "A schedule", "three hosts run one job every \(intervalMilliseconds) ms, and the active host dies")
         let timetable = try Timetable(every: .milliseconds(intervalMilliseconds))
         let (runs, report) = AsyncStream<(host: String, client: ZooKeeperClient, run: Schedule.Run)>.makeStream()
         var done: [Schedule.Run] = []
@@ -34,10 +34,10 @@ enum ScheduleChapter {
         }
         let pairs = zip(done, done.dropFirst())
         story.check(
-            "no due time is left out",
+            "no scheduled run was skipped",
             done.count == 6
                 && pairs.allSatisfy { (0...intervalMilliseconds).contains($1.dueMilliseconds - $0.dueMilliseconds) })
-        story.check("every run has a higher token than the one before", pairs.allSatisfy { $0.token < $1.token })
+        story.check("every run has a higher token than its predecessor", pairs.allSatisfy { $0.token < $1.token })
         await world.closeClients()
     }
 }

@@ -84,7 +84,7 @@ enum ServerIdentity: Equatable {
 
     private static func unlisted(_ id: ServerID) -> ZooKeeperError {
         bad(
-            "this is server \(id), but the configuration is that of a single server: list all servers before you scale up"
+            "this is server \(id), but the configuration is for a single server: list all servers before you scale up"
         )
     }
 

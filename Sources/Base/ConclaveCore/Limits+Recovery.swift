@@ -21,7 +21,7 @@ extension Limits {
         "truncated ends of logs in `conclave.replaced`", 16, .items, beyond: "The oldest is deleted.",
         reason: "Each failover can leave one. Their transactions were not known to be committed.")
 
-    package static let epochTrail = Limit(
+    package static let epochHistory = Limit(
         "epochs whose beginning a server remembers", 64, .items,
         beyond: "Copies that diverged before these epochs cannot be told apart.", reason: "They travel in one packet.")
 
@@ -40,7 +40,7 @@ extension Limits {
 
     static let ofRecovery: [(title: String, limits: [Limit])] = [
         ("Repair without a leader", [repairedEntry, damagedStretch, damagedStretches, repairedBytes]),
-        ("Histories", [keptLogTails, epochTrail]),
+        ("Histories", [keptLogTails, epochHistory]),
         ("Backups and mirrors", [backupCatalog, mirroredBytes, mirroredNode]),
     ]
 }

@@ -112,7 +112,7 @@ class Kind(typing.NamedTuple):
 
 KINDS = [
     Kind("good", None, "issuing"),
-    Kind("none", "no certificate|only to a certificate", None),
+    Kind("none", "no certificate|only to clients with a certificate", None),
     Kind("foreign", "not signed by a CA", "foreign"),
     Kind("expired", "expired on", options={"days": -1}),
     Kind("revoked", "revoked", is_revoked=True),

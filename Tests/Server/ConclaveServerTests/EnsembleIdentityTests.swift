@@ -52,7 +52,7 @@ struct EnsembleIdentityTests {
         // Two names can be those of one address.
         var host = try configuration("clientPort=2181\nclientPortAddress=zk", first: ";zk.example:2181")
         let warnings = try host.identify(as: ServerID(rawValue: 1))
-        #expect(warnings == ["zoo.cfg:4: server.1: the client address zk.example counts, not clientPortAddress=zk"])
+        #expect(warnings == ["zoo.cfg:4: server.1: the client address zk.example is used, not clientPortAddress=zk"])
         #expect(host.clientAddress == "zk.example")
     }
 

@@ -223,7 +223,7 @@ struct MirrorToolTests {
             #expect(await run(own, next, ann).errors == "")
             try await east.user.setACL(of: "/a/x", to: [ACL(.all, for: .init(scheme: "ip", id: "192.0.2.1"))])
             let narrowed = await run(next, ann)
-            #expect(narrowed.status == 0 && narrowed.errors.contains("deleted in the copy: /a/x"))
+            #expect(narrowed.status == 0 && narrowed.errors.contains("deleted from the copy: /a/x"))
             #expect(await run(next, "--adopt").status == 0)
             #expect(try await west.user.children(of: "/m/copy/a").names == [])
         }

@@ -19,7 +19,7 @@ package struct EpochHistory: Equatable, Sendable {
         let before: Zxid
     }
 
-    private static let limit = Limits.epochTrail.value
+    private static let limit = Limits.epochHistory.value
 
     /// The recorded epochs, oldest first.
     private var entries: [Entry] = []

@@ -8,7 +8,7 @@ import Testing
 @testable import Recipes
 
 @Suite("Graceful ends", .live, .onServer)
-struct GracefulEndTests {
+struct GracefulShutdownTests {
     private struct Failure: Error {}
 
     typealias Work = @Sendable () async throws -> Void

@@ -151,7 +151,7 @@ package struct SessionMachine: Sendable {
     package var watcherCount: Int { watches.count }
 
     /// The number of requests in flight.
-    var sentCount: Int { requests.sent.count }
+    package var sentCount: Int { requests.sent.count }
 
     /// How long a driver waits for the answer to a ``SessionAction/check(id:_:)``.
     package static var checkMilliseconds: Int64 { HangDetector.longestCheckMilliseconds }

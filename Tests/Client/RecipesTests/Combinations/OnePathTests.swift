@@ -146,7 +146,7 @@ struct OnePathTests {
 
     @Test("A count-down with the wrong count is refused and taken back")
     func wrongLatchCount() async throws {
-        try await withLive { live in
+        try await Live.run { live in
             let client = try await live.connect()
             try await CountDownLatch(client, at: live.path, count: 3).countDown(as: "first")
             let mistaken = CountDownLatch(client, at: live.path, count: 5)

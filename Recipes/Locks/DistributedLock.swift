@@ -17,8 +17,9 @@ public import ConclaveCore
 ///   with Curator's `InterProcessMutex` and kazoo's `Lock` (with `extra_lock_patterns=["-lock-"]`). A first-come lock
 ///   uses `<path>/lock`.
 /// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
-/// - **Session loss**: waiters throw `sessionExpired`, and holders lose their hold. If only the connection is lost,
-///   waiters keep waiting, and holders continue until the hold window lapses.
+/// - **Session loss**: holders lose their hold. A waiter throws `sessionExpired` if it uses a `ZooKeeperClient`, and
+///   queues again on the next session if it uses an `EnsembleClient`. If only the connection is lost, waiters keep
+///   waiting, and holders continue until the hold window lapses.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Not reentrant** by default: a task that waits for a lock that it already holds gets `selfDeadlock` instead of
 ///   hanging. With `isReentrant`, nested scopes with the same path and client in one task tree share a hold, which ends
@@ -73,8 +74,10 @@ public struct DistributedLock: Sendable {
     /// Waits for the lock, runs the body, releases the lock.
     ///
     /// The body keeps the caller's isolation, and may use what is not `Sendable`.
-    /// It runs in a child task that is cancelled when the hold is lost or the caller is cancelled; in either case
-    /// the call returns only when the body has ended. When it returns the lock has been released.
+    /// It runs in a child task that is cancelled when the hold is lost or the caller is cancelled; in either case the
+    /// call returns only when the body has ended. By then the lock's node has normally been deleted. After a lost
+    /// connection, a lost hold or a cancellation the delete may continue in the background, and other contenders wait
+    /// until it succeeds or the session ends.
     ///
     /// - Parameters:
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.

@@ -20,7 +20,8 @@ class QueueContender {
         let name: ContenderName
         /// The zxid of the transaction that created the node, which becomes the fencing token.
         let czxid: Zxid
-        /// Whether the node took the sequence number of an older node, so that nodes behind it have lower tokens.
+        /// Whether this node replaced a candidate's original node when an election's leader handed over to it. Such a
+        /// node takes an older sequence number, so nodes behind it have lower tokens. It is always `false` for a lock.
         var isReplacement = false
     }
 
@@ -87,7 +88,7 @@ class QueueContender {
                 case .busy:
                     await leave(own)
                     return nil
-                // Queue again under a new id. One id is skipped, because a replacement node may have used it.
+                // Queue again under a new id. Skip `id.next`, which an election's hand-over may have used for a node.
                 case .lost: id = id.next.next
                 }
             } catch {
@@ -123,7 +124,8 @@ class QueueContender {
                     try await attempt.recover(from: error)
                     if let own = try await find(id) { return own }
                 } catch let end {
-                    // The attempt ends without knowing its node's name, so a background task deletes the node by id.
+                    // A create that was cancelled or lost its connection has an unknown outcome. The attempt ends
+                    // without knowing its node's name, so a background task deletes the node by id.
                     if error.isOutcomeUnknown { attempt.removeNodes(of: id, below: attempt.path) }
                     throw end
                 }

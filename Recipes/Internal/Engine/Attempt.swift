@@ -96,6 +96,8 @@ final class Attempt {
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
         let deadline = patience == .once || isImmediate ? Deadline(whileConnected: client, path: path) : deadline
+        // If the body succeeds despite a cancellation or the deadline, its result is still returned. A lock that is
+        // granted at that moment therefore reaches the caller, which releases it as usual.
         return try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> R in
             let attempt = Attempt(
                 client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
@@ -111,7 +113,9 @@ final class Attempt {
     // MARK: - Lost connections
 
     /// Recovers from a lost connection: waits for a new one, and syncs the server with the leader. Afterwards every
-    /// earlier request either is visible or will never take effect.
+    /// earlier request either is visible or will never take effect. The sync waits for the writes that the leader has
+    /// already accepted. Once the session has moved, its old connection is closed, and the leader rejects writes that
+    /// still arrive from the old server (`sessionMoved`).
     ///
     /// Other errors, including cancellation, are rethrown. A non-blocking attempt rethrows all errors.
     func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {

@@ -4,7 +4,8 @@ import ConclaveSystem
 
 extension Hold {
     /// Runs `body`, which competes for a hold, in an ``Attempt``, and reports the wait to the client's instruments. If
-    /// the session expires, a blocking attempt starts again on the next session of `sessions`, if there is one.
+    /// the session expires, a blocking attempt starts again on an `EnsembleClient`'s next session. A `ZooKeeperClient`
+    /// has only one session, so with it the attempt throws `sessionExpired`.
     ///
     /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
     static func acquire(
@@ -47,6 +48,7 @@ extension Hold {
                 }
             }
         }
+        // `latest` is this hold, unless the body has downgraded a write lock. Then it is the resulting read hold.
         guard latest.loss == nil else { throw latest.lostError(underlying: result.cause) }
         return try result.get()
     }

@@ -14,6 +14,10 @@ import Synchronization
 /// send time of the last request that the leader has confirmed, plus the session timeout, minus a margin. At that time
 /// the client's own clock ends the hold, before any other client can be granted the lock.
 ///
+/// A Conclave server confirms a request by answering it, if it is a ping or a write. With Apache's servers the client
+/// must count from an earlier request (see `HoldWindow`). By default the margin is 5% of the session timeout, and at
+/// least 10 ms.
+///
 /// The window cannot stop a process that pauses between checking and acting, or one whose node another client deletes.
 /// Only the fencing ``token`` and ``guarded(_:)`` keep such late writes out. `docs/Safety.md` states these guarantees
 /// as S3, S4, S5 and S9.
@@ -49,7 +53,8 @@ package final class Hold: Sendable {
     private let hasTriedRemoval = Atomic(false)
     /// Whether the release found that another client had already deleted one of the nodes.
     private let wasFoundRemoved = Atomic(false)
-    /// The number of guarded writes in flight plus sequencers handed out. Both depend on the existence of the node.
+    /// The number of guarded writes in flight plus sequencers handed out. A sequencer describes the hold to another
+    /// process, which can ask the servers whether the hold still exists. Both checks depend on the hold's node.
     private let dependents = Atomic(0)
 
     /// How long a hold waits before it watches its own node, so that short holds save that request.
@@ -196,7 +201,8 @@ package final class Hold: Sendable {
         if loss == .nodeRemoved, handleRemovalByReplacement() { return }
         guard finish(.lost(loss)) else { return }
         monitors.stop()
-        // The session may still be alive, so delete the remaining nodes, which would block all other contenders.
+        // The session may still be alive, so delete the remaining nodes, which would block all other contenders. Like a
+        // session expiry, this does not wait for the cancelled body to end. Fencing keeps the body's late writes out.
         if loss == .windowLapsed || loss == .nodeRemoved && nodes.count > 1 { discardNodes() }
     }
 
@@ -218,6 +224,8 @@ package final class Hold: Sendable {
         // Stop the monitors only after the delete, because removing a watch that has not fired costs a request.
         defer { monitors.stop() }
         guard !Task.isCancelled, !client.lacksConnection else {
+            // Without a connection this returns at once. A cancelled task waits for the first try of the delete, but no
+            // longer than `RecipeLimits.lastAnswer`.
             return await client.wait(for: removeInBackground())
         }
         let sent = await sendNotifyingDelete()

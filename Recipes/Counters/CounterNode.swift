@@ -22,8 +22,8 @@ struct CounterNode: Hashable, Sendable {
 
     /// Applies one change, normally batched with concurrent changes of the same session.
     ///
-    /// - Parameter alone: whether to bypass batching and run in the caller's attempt, as a call with a timeout of zero
-    ///   does.
+    /// - Parameter alone: whether to bypass batching, as a call with a timeout of zero does. The requests then run in
+    ///   the calling task, and `attempt` decides whether they are retried after a lost connection.
     func change(
         by next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?, alone: Bool, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> SharedCounter.Change {

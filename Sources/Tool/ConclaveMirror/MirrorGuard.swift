@@ -11,7 +11,9 @@ package struct MirrorRefusal: Error, CustomStringConvertible {
 /// which must not empty the copy.
 struct MirrorGuard {
     private let into: String
-    /// The lists of roots that are valid in the copy's status, and the source session in which they were verified.
+    /// The last verified lists of mirrored subtrees (*roots*), and the source session that verified them. The
+    /// destination stores one such list in its ``MirrorStatus``. Both the old and the new list are kept here, because
+    /// the write of the new status may or may not have taken effect.
     private var seen: (session: SessionID, roots: [[MirrorStatus.Root]])?
 
     init(into: String) { self.into = into }

@@ -1,10 +1,10 @@
 /// Maps a Kerberos principal, `service[/host]@REALM`, to an id in the `sasl` scheme. The first matching rule produces a
 /// short name. The host and the realm are then appended, unless the configuration removes them.
 ///
-/// ```
-/// DEFAULT                                   the first part, for principals of the default realm
-/// RULE:[parts:format](pattern)s/from/to/g   $0 is the realm, $1 and $2 are the parts; all behind the ] is optional
-/// ```
+/// - `DEFAULT` matches the principals of the default realm, and produces the service.
+/// - `RULE:[parts:format](pattern)s/from/to/g` matches principals that have `parts` components (1 or 2) before the `@`.
+///   It builds a name from `format`, in which `$0` is the realm, `$1` the service and `$2` the host. That name must
+///   match the regular expression `pattern`, and is then edited as by `sed`. The pattern and the edit are optional.
 package struct KerberosNames: Sendable {
     private enum Rule: Sendable {
         case standard

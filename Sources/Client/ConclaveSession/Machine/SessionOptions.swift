@@ -36,9 +36,9 @@ package struct SessionOptions: Sendable {
     package var resumed: SessionIdentity?
     /// Whether to record lifecycle events for ``SessionMachine/takeEvents(now:)``.
     package var recordsEvents = false
-    /// Whether to ping after a tenth of the session timeout instead of about a quarter. The command-line tool stops a
-    /// job well before its session can expire. Frequent pings keep that deadline further away, so that the job survives
-    /// a slower failover.
+    /// Whether to ping after a tenth of the session timeout instead of about a quarter. When the command-line tool runs
+    /// a program under a lock, it stops the program well before the session can expire, counting from the last answered
+    /// ping. With frequent pings, more of that time remains when a failover begins.
     package var pingsOften = false
 
     package init() {}

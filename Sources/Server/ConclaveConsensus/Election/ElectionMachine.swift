@@ -265,8 +265,8 @@ package struct ElectionMachine: Sendable {
         self.configuration = configuration
         self.pending = pending
         configurationText = Array(configuration.text.utf8)
-        // A removed server continues as a non-voting follower, so that a later reconfiguration can make it a voter
-        // again.
+        // A removed server continues as a follower, so that a later reconfiguration can make it a voter again. The role
+        // `.participant` only makes it follow rather than observe. It has no vote, because the configuration omits it.
         role = configuration.member(options.myID)?.role ?? (before.member(options.myID) == nil ? role : .participant)
         listVoters()
         greetings.forget { configuration.member($0) != nil || pending?.member($0) != nil }

@@ -17,7 +17,8 @@ package struct HistoryIDAgreement: Sendable {
     package var spare: HistoryID
     private let digest: Int64?
     private let tag: Int64
-    /// The starting points of the recent epochs. This leader's epoch is added once a quorum has promised it.
+    /// The recent epochs, each with the last zxid that preceded it. This leader's epoch is added once a quorum has
+    /// promised it.
     package private(set) var trail: EpochHistory
     /// The voters that reported their claims before this leader proposed an id.
     private var reporters: [ServerID] = []

@@ -60,9 +60,11 @@ extension Member {
         return nil
     }
 
-    /// Whether a quorum of the other voters is much faster. If peers report no delays, a serving leader may stall for
-    /// all of `syncLimit`, because writes commit without its disk. A stalled candidate blocks the ensemble, so it
-    /// assumes that those peers' disks are as fast as its own used to be.
+    /// Returns whether a quorum of the other voters is much faster than this server.
+    ///
+    /// Some peers, such as Apache's servers, send no measurements. A serving leader counts them as faster only after
+    /// its disk has stalled for `syncLimit`, because writes commit without its disk. A stalled candidate blocks the
+    /// ensemble, so it assumes that their disks are as fast as its own used to be.
     private func othersDoBetter(than slowdown: LeaderHealth.Slowdown) -> Bool {
         LeaderHealth.othersDoBetter(
             than: slowdown, elector,

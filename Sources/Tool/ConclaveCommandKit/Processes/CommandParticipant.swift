@@ -1,7 +1,8 @@
 import ConclaveClient
 import Recipes
 
-/// Takes part in agreements by running the user's command for each step.
+/// A participant in a two-phase commit (an *agreement*) that runs the user's command for each step: `can-commit`,
+/// `prepare`, and then `commit` or `abort`.
 struct CommandParticipant: AgreementParticipant {
     let command: StepCommand
     /// Whether only one command runs at a time. Only then may a job's guard process close the session after the tool

@@ -72,7 +72,8 @@ def run_inside(root: Path, mounts: dict[str, Path], script: str) -> None:
 
     The script has namespaces of its own, so its only network is loopback, and no mount or process outlives it.
     """
-    steps = [["mount", "--bind", root, root], ["mount", "-t", "proc", "proc", root / "proc"]]
+    steps = [["mount", "--bind", root, root], ["mount", "-t", "proc", "proc", root / "proc"],
+             ["mount", "-t", "tmpfs", "tmpfs", root / "tmp"]]
     for inner, outer in {"dev": Path("/dev"), **mounts}.items():
         (root / inner).mkdir(exist_ok=True)
         steps.append(["mount", "--rbind", outer, root / inner])

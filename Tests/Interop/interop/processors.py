@@ -4,7 +4,7 @@ import os
 
 from . import harness
 from .ensemble import Ensemble, Load, snapshot_files
-from .harness import ROOT, expect, expect_equal, wait_until
+from .harness import ROOT, expect_equal, wait_until
 from .rolling import runs
 
 EMULATED = os.path.join(ROOT, ".build", "debian-swift", "conclave-arm64")
@@ -18,7 +18,8 @@ def write_until_all_have_snapshots(ensemble, load):
 
 
 def check_arm64():
-    expect(os.path.exists(EMULATED), f"{EMULATED} is missing; `.ci/debian-swift arm64` builds it")
+    if not os.path.exists(EMULATED):
+        raise harness.Skipped(f"{EMULATED} is missing; `.ci/debian-swift arm64` builds it")
     with Ensemble("ccc", settings={"snapCount": "100"}) as ensemble:
         runs(ensemble[3], EMULATED)
         # Of two servers with equal logs, the one with the higher id wins.

@@ -113,6 +113,21 @@ import Testing
         }
     }
 
+    /// Only the slow stage `oldest-swift` runs the older compiler, so this test catches the known differences early.
+    @Test("The package does not ask for more than Swift 6.2 and macOS 15")
+    func minimumVersions() throws {
+        let file = URL(filePath: #filePath + "/../../../../Package.swift").standardized
+        let manifest = try String(contentsOf: file, encoding: .utf8)
+        #expect(manifest.hasPrefix("// swift-tools-version: 6.2\n") && manifest.contains("[.macOS(.v15)]"))
+        for file in tree.files
+        where !file.path.hasPrefix("Tests/Rules/") && !file.path.hasSuffix("/Array+Backports.swift") {
+            for feature in ["weak let ", "(addingCapacity:", "@inline(always)", "@specialized", "@export("] {
+                let isUsed = strstr(file.text, feature) != nil
+                #expect(!isUsed, "\(file.path): \(feature) needs Swift 6.3")
+            }
+        }
+    }
+
     @Test("No marks of unfinished work are left")
     func noMarks() throws {
         let marks = try Regex(#"\b(TODO|FIXME|XXX)\b"#)

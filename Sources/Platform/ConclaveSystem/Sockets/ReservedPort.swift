@@ -56,7 +56,7 @@ package final class ReservedPort: Sendable {
     package func lend() {
         #if !os(Linux)
         holder.withLock { holder in
-            holder?.close()
+            holder?.stopListening()
             holder = nil
         }
         #endif
@@ -66,7 +66,7 @@ package final class ReservedPort: Sendable {
         #if os(Linux)
         holder.close()
         #else
-        holder.withLock { $0?.close() }
+        holder.withLock { $0?.stopListening() }
         #endif
     }
 }

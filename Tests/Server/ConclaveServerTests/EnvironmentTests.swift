@@ -190,4 +190,11 @@ final class EnvironmentTests {
         #expect(message.contains("\(key) must be true or false"))
         for value in ["true", "false", "no"] { _ = try load(["JVMFLAGS": "-Dzookeeper.\(key)=\(value)"], file: file) }
     }
+
+    @Test("An invalid Java option only warns if the fallback is the stricter value")
+    func invalidLenientSwitch() throws {
+        let file = "dataDir=\(folder.path)\nclientPort=2181\n"
+        _ = try load(["JVMFLAGS": "-Dzookeeper.allowSaslFailedClients=yes"], file: file)
+        #expect(warnings.contains { $0.contains("allowSaslFailedClients") })
+    }
 }

@@ -157,6 +157,8 @@ struct JavaOptions: Sendable {
     /// would be read as `false`, which can even disable a protection that is on by default, such as reloading CRLs.
     private static func isSecuritySwitch(_ key: ConfigurationKey) -> Bool {
         switch (key.reading, key.effect, key.ensemble) {
+        // For these keys, `false` is the stricter value.
+        case _ where key.name == "allowSaslFailedClients" || key.name.hasPrefix("kerberos.remove"): false
         case (.property, .flag, _), (.property, _, .flag?):
             key.name == "enforceQuota"
                 || ConfigurationKey.securitySections.flatMap(\.keys).contains { $0.name == key.name }

@@ -88,7 +88,13 @@ struct HealingTests {
         ring.advance(milliseconds: 5_000)
         #expect(ring.allServe(1...2) && !ring.shows(4, at: 3))
         #expect(ring.nodes.allSatisfy { $0.currentEpoch > 1 })
-        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001").count == 5)
+        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001.1").count == 5)
+
+        // The file may be the only copy of the lost writes, so a later automatic healing must leave it.
+        try ring.crash(1) { try $0.spoil(node: 2) }
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.disk(1).contents(of: SimulatedDisk.folder + "conclave.damaged/log.100000001") != nil)
+        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001.1").count == 5)
     }
 
     @Test("While a voter is unheard, one that has forgotten its promises waits until nobody can count on them")

@@ -143,7 +143,7 @@ import Testing
         var disk = try History.threeFiles()
         let folder = History.versionFolder + "/" + FileName.damaged + "/"
         var kept: [String: [UInt8]] = [:]
-        for name in ["log.15", "log.15.2"] {
+        for name in ["log.15.1", "log.15.2"] {
             // A log without an intact first entry is moved aside. Any other is copied and truncated.
             let size = try #require(disk.contents(of: History.log(21))).count
             disk.flipBit(8 * (isFirstEntryCorrupt ? 40 : size - 10), in: History.log(21))

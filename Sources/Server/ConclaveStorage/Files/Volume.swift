@@ -100,9 +100,10 @@ package struct Volume<D: Disk> {
         }
     }
 
-    /// Returns the first of the paths `name`, `name.2`, `name.3` and so on that does not exist in `directory`.
+    /// Returns the first of the paths `name.1`, `name.2` and so on that does not exist in `directory`. The number also
+    /// protects the file from automatic healing, which deletes only set-aside files with their original names.
     mutating func unusedPath(for name: String, in directory: String) throws(StorageError) -> String {
-        var (path, number) = (PathText.join(directory, name), 1)
+        var (path, number) = (PathText.join(directory, name + ".1"), 1)
         while try exists(path) {
             number += 1
             path = PathText.join(directory, "\(name).\(number)")

@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                "Benchmarks/{dead-holder,recipe_tools,slow-disks,stability,stability_cases,stopped-leader}")
+                "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alerts,authority,console_*,cron*,earlier,elections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")

@@ -8,6 +8,13 @@ import Testing
 struct JobMachineTests {
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
+    @Test("A forwarded SIGTERM also continues a job that is stopped")
+    func forwardedTermination() {
+        var machine = JobMachine(patienceMilliseconds: 1_000)
+        let actions = machine.told(.signal(Signal.terminate.rawValue), now: Instant(nanoseconds: 0))
+        #expect(actions == [.signal(Signal.terminate.rawValue), .signal(Signal.resume.rawValue)])
+    }
+
     @Test("A command without leftovers is over without a look at the others")
     func alone() {
         var machine = JobMachine(patienceMilliseconds: 1_000)

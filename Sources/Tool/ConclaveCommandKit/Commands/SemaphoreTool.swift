@@ -32,7 +32,6 @@ package enum SemaphoreTool: ToolCommand {
             node with Curator's SharedCount. The first example allows four concurrent imports in the cluster, and the \
             second changes a shared limit:
 
-            At most four imports at the same time in the whole cluster, and a limit that can be changed for all:
               conclave semaphore /imports --limit 4 -- ./import.sh file-17
               conclave semaphore /imports --limit-node /imports-limit --limit 6 --set-limit -- true
             """,

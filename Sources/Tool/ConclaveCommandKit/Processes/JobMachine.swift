@@ -90,6 +90,8 @@ package struct JobMachine: Sendable {
 
     package mutating func told(_ order: JobMessage, now: Instant) -> [Action] {
         switch order {
+        // A stopped process cannot handle SIGTERM until it is continued.
+        case .signal(Signal.terminate.rawValue): return [Signal.terminate, .resume].map { .signal($0.rawValue) }
         case .signal(let number): return [.signal(number)]
         case .stop(let milliseconds): return stop(within: Int64(milliseconds), now: now)
         case .terminateAt(let time): limits.terminateAt = time.instant(near: now)

@@ -34,7 +34,7 @@ import Testing
         #expect(pages.count > 50)
         for (name, text) in pages {
             // What looks like a link in code is none.
-            let prose = text.replacing(/```.*?```/.dotMatchesNewlines(), with: "").replacing(/`[^`\n]*`/, with: "")
+            let prose = text.replacing(#/```.*?```/#.dotMatchesNewlines(), with: "").replacing(/`[^`\n]*`/, with: "")
             for match in prose.matches(of: /\]\(([^)\s]+)\)/) {
                 let target = match.1
                 if target.contains("://") || target.hasPrefix("doc:") || target.hasPrefix("mailto:") { continue }

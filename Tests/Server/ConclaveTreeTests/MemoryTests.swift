@@ -121,7 +121,10 @@ import Testing
         for number in 0..<5000 { array.append(number) }
         let copy = array
         for index in 0..<5000 as Range<UInt32> { array[index] += 1 }
-        #expect((0..<5000).allSatisfy { array[UInt32($0)] == $0 + 1 && copy[UInt32($0)] == $0 })
+        let indices: Range<UInt32> = 0..<5000
+        let (changed, original) = (indices.map { array[$0] }, indices.map { copy[$0] })
+        #expect(changed == Array(1...5000))
+        #expect(original == Array(0..<5000))
         #expect(array.count == 5000)
     }
 }

@@ -36,7 +36,7 @@ extension ZooKeeperClient {
         /// as the pause.
         ///
         /// Servers do not reveal their tick time. The client assumes half the session timeout, because servers grant at
-        /// least two ticks by default, but no more than 4 s, which is twice the default tick.
+        /// least two ticks by default, but no more than 4 s, which is longer than the default tick of 3 s.
         ///
         /// If you set a margin, every answered ping or write counts immediately. For Apache's servers, choose at least
         /// a third of the timeout plus half a tick.

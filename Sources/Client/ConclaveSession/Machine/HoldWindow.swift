@@ -55,7 +55,7 @@ package struct HoldWindow: Equatable, Sendable {
     /// Estimates an upper bound for half of the server's `tickTime`, which the protocol does not reveal.
     ///
     /// By default, servers grant no timeout shorter than two ticks. A tick is also assumed to last at most 4 s, which
-    /// is twice the default.
+    /// is longer than the default of 3 s.
     package static func halfTick(timeoutMilliseconds: Int64) -> Int64 { min(timeoutMilliseconds / 4, 2_000) }
 
     /// Whether the client should ask the server for a ``PingConfirmation``. A user-defined margin makes that

@@ -19,6 +19,7 @@ let package = Package(
     platforms: [.macOS(.v15)],
     products: [
         .library(name: "Recipes", targets: ["Recipes"]),
+        .library(name: "RecipesEmbedded", targets: ["RecipesEmbedded"]),
         .library(name: "RecipesTesting", targets: ["RecipesTesting"]),
         .library(name: "ConclaveClient", targets: ["ConclaveClient"]),
         .library(name: "ConclaveServer", targets: ["ConclaveServer"]),
@@ -125,6 +126,15 @@ let package = Package(
             name: "Recipes", dependencies: ["RecipeLayouts", "ConclaveCore", "ConclaveSystem", "ConclaveClient"],
             path: "Recipes",
             exclude: ["README.md"],
+            swiftSettings: strict),
+        .target(
+            name: "RecipesEmbedded",
+            dependencies: [
+                "ConclaveCore", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "Recipes",
+            ], path: "Sources/Client/RecipesEmbedded",
+            swiftSettings: strict),
+        .executableTarget(
+            name: "embedded-service", dependencies: ["RecipesEmbedded"], path: "Sources/Examples/EmbeddedService",
             swiftSettings: strict),
         .target(
             name: "RecipesTesting",
@@ -290,6 +300,10 @@ let package = Package(
                 "ReleasedProgram", "TestLanes",
             ], path: "Tests/Client/RecipesTestingTests",
             exclude: ["Calls/README.md"], swiftSettings: strict),
+        .testTarget(
+            name: "RecipesEmbeddedTests",
+            dependencies: ["ConclaveConsensus", "ConclaveServer", "ConclaveSystem", "RecipesEmbedded", "TestLanes"],
+            path: "Tests/Client/RecipesEmbeddedTests", swiftSettings: strict),
         // This target is built like a user's program: it sees only public names, and uses the default settings.
         .target(
             name: "ReleasedProgram",

@@ -83,7 +83,7 @@ STAGES = [
     ], needs=["build"]),
 
     Stage("macos", "gate", "the libraries and the tool type-check for the oldest supported macOS", [
-        ".ci/platforms macos conclave RecipesTesting",
+        ".ci/platforms macos conclave RecipesEmbedded RecipesTesting",
     ]),
     Stage("release", "gate", "the optimised build of the tool, the simulator and the benchmarks that stages run", [
         f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} swift build -c release -debug-info-format none",

@@ -94,6 +94,9 @@ public final class EnsembleClient: SessionSource {
     /// The most recent session, if any. Unlike ``session``, this never opens a new one.
     package var latest: ZooKeeperClient? { state.withLock { $0.session } }
 
+    /// The option of the same name, which only an embedded ensemble sets.
+    package var isLocalServerServing: (@Sendable () -> Bool)? { state.withLock { $0.options }.isLocalServerServing }
+
     /// Waits until a session is established.
     ///
     /// - Throws: `unreachable` if no server granted a session within the options' `connectTimeout`;

@@ -27,10 +27,15 @@ public func withEnsembleClient(
     _ body: (EnsembleClient) async throws -> Void
 ) async throws {
     guard stopsOnSignal else { return try await withEnsembleClient(connectingTo: servers, options: options, body) }
+    try await runUntilSignal { try await withEnsembleClient(connectingTo: servers, options: options, body) }
+}
+
+/// Runs `body`, and cancels it on SIGTERM or SIGINT. A cancellation that a signal has caused is not thrown.
+package func runUntilSignal(_ body: () async throws -> Void) async throws {
     let request = try ShutdownSignals.listen()
     defer { ShutdownSignals.stopListening() }
     let result: Result<Void, any Error> = await BorrowedClosure.lend {
-        try await withEnsembleClient(connectingTo: servers, options: options, body)
+        try await body()
     } to: { service in
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await service.run() }

@@ -56,6 +56,14 @@ public final class ZooKeeperServer: Sendable {
         return try await start(.temporary(dataDirectory: directory.path), hooks, temporary: directory)
     }
 
+    /// Starts the server of an embedded ensemble. Unlike ``start(_:)``, this leaves the process's signal actions and
+    /// descriptor limit alone, and it refuses members that differ from the ``StoredMemberList``.
+    package static func startEmbedded(_ configuration: ServerConfiguration) async throws(ZooKeeperError)
+        -> ZooKeeperServer
+    {
+        try await start(configuration, Starter.Hooks(isEmbedded: true))
+    }
+
     static func start(
         _ configuration: ServerConfiguration, _ hooks: Starter.Hooks, temporary: TemporaryDirectory? = nil
     ) async throws(ZooKeeperError) -> ZooKeeperServer {

@@ -46,6 +46,8 @@ extension ZooKeeperClient {
         public var holdMargin: Duration?
         /// Whether to ping after a tenth of the session timeout; see `SessionOptions.pingsOften`.
         package var pingsOften = false
+        /// Reports whether the server that an embedded ensemble runs beside this client is serving.
+        package var isLocalServerServing: (@Sendable () -> Bool)?
         /// The maximum size of a request, corresponding to the servers' `jute.maxbuffer`. The default is 1,048,575
         /// bytes, and the maximum is 1 GiB.
         ///

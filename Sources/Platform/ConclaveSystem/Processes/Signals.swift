@@ -53,6 +53,14 @@ package enum Signals {
         for number in signals { signal(number.rawValue, SIG_IGN) }
     }
 
+    /// Blocks signals in the calling thread and in the threads that it starts later. Other threads are not affected.
+    package static func blockInThisThread(_ signals: [Signal]) {
+        var mask = sigset_t()
+        sigemptyset(&mask)
+        for signal in signals { sigaddset(&mask, signal.rawValue) }
+        pthread_sigmask(SIG_BLOCK, &mask, nil)
+    }
+
     /// Calls `handler` for each of these signals, one at a time, on a dedicated thread. A later call for the same
     /// signal replaces the handler. Repeats of a signal in quick succession may be delivered only once.
     package static func handle(

@@ -23,6 +23,8 @@ struct SecuritySettings: Sendable {
     /// The `-D` Java options, which are used to expand `${NAME}` in the login file.
     var javaProperties: [String: String] = [:]
     var usersFile: String?
+    /// Client logins that an embedding application has supplied in memory, in addition to those in files.
+    var logins: [Login] = []
     var loginSection: String?
     var superPassword: String?
     var superUsers: [String] = []
@@ -61,6 +63,9 @@ struct PeerSecuritySettings: Sendable {
     var requiresLogin = false
     var serverSection: String?
     var learnerSection: String?
+    /// Logins that an embedding application has supplied in memory, in place of the login file's sections for servers.
+    /// This server accepts all of them, and presents the first.
+    var logins: [Login] = []
     /// Whether servers without a `server.N` line are refused. If `nil`, they are refused when servers must authenticate
     /// and reconfiguration is disabled.
     var refusesUnlisted: Bool?

@@ -36,13 +36,21 @@ enum Starter {
         var severed: Set<UInt16> = []
         /// The data directory is removed at the end, so it need not survive a loss of power.
         var isDataTemporary = false
+        /// The server is a guest in an application's process; see ``ZooKeeperServer/startEmbedded(_:)``.
+        var isEmbedded = false
     }
 
     static func start(_ configuration: ServerConfiguration, _ hooks: Hooks) -> Result<Started, ZooKeeperError> {
         var opened = hooks.sockets
         do throws(ZooKeeperError) {
-            Signals.ignoreBrokenPipe()
-            _ = ProcessStatistics.raiseDescriptorLimit()
+            if hooks.isEmbedded {
+                // The server's threads inherit this mask, so a failed write returns an error without ending the process.
+                Signals.blockInThisThread([.brokenPipe, .fileTooLarge])
+                try StoredMemberList(inDataDirectory: configuration.dataDirectory).checkAndStore(configuration)
+            } else {
+                Signals.ignoreBrokenPipe()
+                _ = ProcessStatistics.raiseDescriptorLimit()
+            }
             var configuration = configuration
             var warnings = try EnsembleStarter.identify(&configuration)
             var security = try ServerSecurity(configuration)

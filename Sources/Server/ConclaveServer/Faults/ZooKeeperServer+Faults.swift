@@ -63,7 +63,7 @@ extension ZooKeeperServer {
     }
 
     /// Whether the server has terminated, for any reason.
-    var hasEnded: Bool { ending.outcome.value != nil }
+    package var hasEnded: Bool { ending.outcome.value != nil }
 
     /// Returns the server's current epoch, or `nil` if it is standalone.
     func epoch() async -> Int64? {

@@ -38,7 +38,9 @@ struct Passwords: Sendable {
         if let password = settings.superPassword {
             clients = clients.filter { $0.user != "super" } + [Login(user: "super", password: password)]
         }
-        guard peers.offersLogin else { return }
+        clients += settings.logins
+        (servers, own) = (peers.logins, peers.logins.first)
+        guard peers.offersLogin, servers.isEmpty else { return }
         (servers, own) = (file?.users(of: server) ?? [], peers.logsIn ? file?.login(of: learner) : nil)
         guard !servers.isEmpty else {
             throw KeyProblem(

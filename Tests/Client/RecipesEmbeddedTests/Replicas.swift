@@ -1,0 +1,93 @@
+import ConclaveSystem
+import RecipesEmbedded
+import Synchronization
+import TestLanes
+
+/// Three replicas of an embedded ensemble, each running as a task of the test process.
+final class Replicas {
+    static let secret = "the-first-secret-of-the-test"
+
+    var members: [String]
+    private(set) var clients: [Int: EnsembleClient] = [:]
+    private(set) var events: [Int: Heard<ServerEvent>] = [:]
+    private let folder: TemporaryDirectory
+    private let ports: [[ReservedPort]]
+    private var tasks: [Int: Task<Void, Never>] = [:]
+
+    static func run(_ body: (Replicas) async throws -> Void) async throws {
+        let replicas = try Replicas()
+        defer { replicas.folder.remove() }
+        do {
+            try await body(replicas)
+        } catch {
+            await replicas.stopAll()
+            throw error
+        }
+        await replicas.stopAll()
+    }
+
+    private init() throws {
+        folder = try TemporaryDirectory(prefix: "embedded")
+        ports = try (0..<3).map { _ in try Self.consecutivePorts() }
+        members = ports.map { "127.0.0.1:\($0[0].number)" }
+        // Outside Linux, a reserved port is held by a listening socket, which has to make way for the server.
+        for port in ports.joined() { try port.listen().close() }
+    }
+
+    func directory(_ index: Int) -> String { "\(folder.path)/\(index)" }
+
+    /// Starts a replica, and returns its client as soon as its body runs.
+    @discardableResult
+    func start(
+        _ index: Int, secret: String = Replicas.secret, alternate: String? = nil,
+        role: EmbeddedEnsembleOptions.Role? = nil
+    ) async throws -> EnsembleClient {
+        let (heard, started) = (Heard<ServerEvent>(), OneShot<Result<EnsembleClient, any Error>>())
+        let options = EmbeddedEnsembleOptions(
+            role: role ?? .member(members[index]), alternateSecret: alternate,
+            client: .init(sessionTimeout: .seconds(60), connectTimeout: .seconds(120)), onEvent: { heard.put($0) })
+        let task = Task { [members, path = directory(index)] in
+            do {
+                try await withEmbeddedEnsemble(members: members, dataDirectory: path, secret: secret, options: options)
+                {
+                    started.fire(.success($0))
+                    try await OneShot<Void>().wait()
+                }
+            } catch {
+                started.fire(.failure(error))
+            }
+        }
+        let client = try await started.wait().get()
+        (tasks[index], clients[index], events[index]) = (task, client, heard)
+        return client
+    }
+
+    func startAll() async throws {
+        for index in members.indices { try await start(index) }
+        try await untilReady()
+    }
+
+    func untilReady() async throws { try await until { clients.values.allSatisfy(\.isLocalMemberReady) } }
+
+    func stop(_ index: Int) async {
+        let task = tasks.removeValue(forKey: index)
+        clients[index] = nil
+        task?.cancel()
+        await task?.value
+    }
+
+    func stopAll() async { for index in tasks.keys { await stop(index) } }
+
+    /// Reserves three consecutive ports. They lie below the range from which the system serves other tests, and each
+    /// attempt in this process tries different ones.
+    private static func consecutivePorts(attempts: Int = 100) throws -> [ReservedPort] {
+        let first = UInt16(nextPort.add(3, ordering: .relaxed).oldValue)
+        do {
+            return try (first..<first + 3).map { try ReservedPort($0) }
+        } catch  where attempts > 1 {
+            return try consecutivePorts(attempts: attempts - 1)
+        }
+    }
+
+    private static let nextPort = Atomic(Int.random(in: 10_000..<19_000))
+}

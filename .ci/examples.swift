@@ -21,6 +21,7 @@ nonisolated(unsafe) var metrics = Metrics()  // never run
 let order = 4711
 let servers = "127.0.0.1:2181"
 let password = "secret"
+let secret = "at least sixteen characters"
 let paid = Array("paid".utf8)
 let token = FencingToken(rawValue: 1)
 let records = [1, 2, 3]

@@ -2,6 +2,7 @@ import ConclaveSystem
 import RecipesEmbedded
 import Synchronization
 import TestLanes
+import Testing
 
 /// Three replicas of an embedded ensemble, each running as a task of the test process.
 final class Replicas {

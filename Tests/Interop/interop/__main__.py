@@ -100,7 +100,8 @@ def main():
     if options.only:
         checks = [check for check in checks if check.name == options.only]
     missing = None
-    if options.apache != releases.OLDER.version and not options.only:
+    needs_apache = not all(check.name.startswith("kube-") for check in checks)
+    if needs_apache and options.apache != releases.OLDER.version and not options.only:
         missing = releases.fetch()
         if missing and options.apache:
             print(f"run: Apache ZooKeeper {options.apache} cannot be had: {missing}", file=sys.stderr)

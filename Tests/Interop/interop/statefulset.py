@@ -1,8 +1,10 @@
-"""The shipped Dockerfile and StatefulSet, acted out in namespaces and under load. Needs root.
+"""Runs the shipped manifests and the procedures of docs/Kubernetes.md on a real control plane, under load.
 
-Each scene is a process with its own network and process ids, so nothing of it outlives it.
+Each scenario is a process in its own network, mount and PID namespaces, so nothing outlives it. That needs root.
 """
 
+import atexit
+import itertools
 import json
 import logging
 import os
@@ -10,169 +12,226 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from .harness import (
-    SUPER_PASSWORD,
     Failure,
     Skipped,
+    clean_up,
+    conclave_tool,
+    end_process,
     expect,
     expect_equal,
     spawn,
     temporary_folder,
     wait_until,
 )
-from .kube_files import of_kind, resources
-from .kube_node import GATEWAY, Node, Pod, status
+from .kube_control_plane import BUDGET, CORE, STATEFUL_SET, install
+from .kube_node import SPEEDUP, Container, Node, status
+from .kube_terminal import DEFINITIONS, procedures
 
 ISOLATED = ["unshare", "-npf", "--kill-child", "--mount-proc"]
-AS_SUPER = ["--auth", "digest:" + SUPER_PASSWORD]
+SERVER_LIST = r"server\.1=\S+(\s+server\.\d=\S+)*"
+ADD_4_AND_5 = 'zk reconfig -add "$(line 4),$(line 5)"'
+#: The manual promises that a replaced pod serves for this long before the next server stops.
+ROLLOUT_PAUSE_SECONDS = 30
 
 
-def reconfigure(pods, voters, add=(), remove=()):
-    lines = ",".join(f"server.{id_}=conclave-{id_ - 1}.conclave:2888:3888;2181" for id_ in add)
-    change = ["-add", lines] if add else ["-remove", ",".join(map(str, remove))]
-
-    def is_done():
-        # The answer is lost if the leader changes, so the list tells how it has ended.
-        pods.pods[0].tool("shell", *AS_SUPER, "reconfig", *change)
-        return pods.pods[0].tool("shell", "config").stdout.count(":participant") == voters
-    wait_until(is_done, f"reconfig {change}", 60, pause=0.5)
-
-
-def expect_no_service(pods, what):
-    """The pods that run are alive, and begin no ensemble. Elections take milliseconds once the names are known."""
-    for pod in pods.pods.values():
-        wait_until(lambda pod=pod: status(pod.address, 7000, "/readyz") == 503, f"{what}: {pod.name} is not ready", 60)
-    end = time.monotonic() + 5
-    while time.monotonic() < end:
-        for pod in pods.pods.values():
-            expect_equal((status(pod.address, 7000, "/readyz"), pod.probe("liveness")), (503, 200), f"{what}: {pod.name}")
-        time.sleep(0.1)
-
-
-def expect_refusal(pods, ordinal, words):
-    pod = pods.create(ordinal)
-    expect_equal(pod.process.wait(60), 1, f"the status of {pod.name}")
-    expect(words in json.loads(pod.log.read_text().splitlines()[-1])["message"], f"{pod.name} says: {words}")
-    pods.delete(ordinal, abruptly=True)
-
-
-def begin_alone(pods):
-    """Returns the shipped list."""
-    servers = pods.variable("ZOO_SERVERS")
-    three, servers["value"] = servers["value"], servers["value"].split()[0]
-    pods.settle("one server", replicas=1)
+def start_alone(cluster):
+    """Starts a single server, and returns the shipped list of three."""
+    three = cluster.terminal.edit(SERVER_LIST, "server.1=conclave-0.conclave:2888:3888;2181")
+    cluster.terminal.edit("replicas: 3", "replicas: 1")
+    cluster.follow("Start the ensemble.")
     return three
 
 
-def life(pods):
-    pods.settle("first start")
-    for pod in pods.pods.values():
+def roll(cluster, commands, what):
+    """Runs commands that must replace all three pods, one at a time and with a pause between them."""
+    old = [cluster.container(ordinal) for ordinal in range(3)]
+    cluster.terminal.run(commands)
+    cluster.settle(what)
+    expect(all(container.stopped_at for container in old), f"{what}: a pod was not replaced")
+    for earlier, later in itertools.pairwise((2, 1, 0)):
+        pause = (old[later].stopped_at - cluster.container(earlier).first_ready_at) * SPEEDUP
+        expect(pause >= ROLLOUT_PAUSE_SECONDS, f"{what}: pod {later} stopped {pause:.0f} s after pod {earlier} was ready")
+
+
+def evict(cluster, ordinal):
+    """Asks for an eviction as `kubectl drain` does, and returns the HTTP status."""
+    name = f"conclave-{ordinal}"
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    return cluster.api.request("POST", f"{CORE}/pods/{name}/eviction", eviction)[0]
+
+
+def life(cluster):
+    cluster.follow("Start the ensemble.")
+    for ordinal in range(3):
         # A server names a variable only to complain about it.
-        expect(not re.search(r"\b(ZOO|CONCLAVE)_[A-Z]", pod.log.read_text()), "every variable has an effect")
-    pods.variable("ZOO_INIT_LIMIT")["value"] = "11"
-    pods.settle("rolling restart")
-    pods.lose_volume(0)
-    pods.settle("lost volume")
-    pods.delete(0, 1, 2, abruptly=True)
-    pods.settle("all killed, all addresses changed")
+        expect(not re.search(r"\b(ZOO|CONCLAVE)_[A-Z]", cluster.container(ordinal).log.read_text()),
+               "a server complains about a variable")
+    roll(cluster, procedures()["Restart all servers."], "a rolling restart")
+    cluster.terminal.edit(r"value: 127\.0\.0\.1", "value: 0.0.0.0")
+    roll(cluster, "deploy", "a changed variable")
+    cluster.terminal.run("kubectl exec conclave-1 -- conclave backup http://conclave-0.conclave:8080 /datalog/backup "
+                         "--auth digest:super:PASSWORD")
+    volumes = cluster.container(1).volumes
+    cluster.follow("Replace the volume of pod 1.")
+    expect(cluster.container(1).volumes != volumes, "pod 1 still has its old volume")
+    cluster.lose_volumes(0)
+    cluster.power_on(0)
+    cluster.settle("the first pod loses its machine and its volume")
+    cluster.power_off(0, 1, 2)
+    cluster.delete(0, 1, 2)
+    cluster.power_on(0, 1, 2)
+    cluster.settle("all pods are killed and get new addresses")
 
 
-def scaling(pods):
-    pods.variable("ZOO_SERVERS")["value"] = begin_alone(pods)
-    pods.settle("1 to 3", replicas=3)
-    reconfigure(pods, 3, add=[2, 3])
-    pods.settle("3 to 5", replicas=5)
-    reconfigure(pods, 5, add=[4, 5])
-    # Only the list on the volumes lets the other three elect a leader.
-    pods.delete(0, 1, 2, 3, 4, abruptly=True)
-    rest = [pods.create(ordinal) for ordinal in (2, 3, 4)]
-    wait_until(lambda: all(status(pod.address, 7000, "/readyz") == 200 for pod in rest), "three of five serve", 120)
-    pods.settle("five voters restarted")
-    reconfigure(pods, 3, remove=[4, 5])
-    pods.settle("5 to 3", replicas=3)
+def scaling(cluster):
+    cluster.terminal.edit(SERVER_LIST, start_alone(cluster))
+    cluster.reconfigure(procedures()["Grow from one server to three."], voters=3)
+    cluster.reconfigure(procedures()["Grow from three servers to five."], voters=5)
+    # Only the server list on their volumes lets the last three pods elect a leader.
+    cluster.power_off(0, 1, 2, 3, 4)
+    cluster.power_on(2, 3, 4)
+    rest = [cluster.container(ordinal) for ordinal in (2, 3, 4)]
+    cluster.wait(lambda: all(status(item.address, 7000, "/readyz") == 200 for item in rest), "three of five pods serve")
+    cluster.power_on(0, 1)
+    cluster.settle("five voters restart")
+    cluster.reconfigure(procedures()["Shrink from five servers to three."], voters=3)
 
 
-def hasty_growth(pods):
-    three = begin_alone(pods)
-    expect_refusal(pods, 1, "list all servers before you scale up")
-    pods.variable("ZOO_SERVERS")["value"] = three
-    for what in ("two empty pods without the first", "two pods that have no vote yet, without the first"):
-        pods.delete(*pods.pods)
-        pods.create(1)
-        pods.create(2)
-        expect_no_service(pods, what)
-        pods.settle(what, replicas=3)
+def hasty_growth(cluster):
+    three = start_alone(cluster)
+    cluster.scale(3)
+    for ordinal in (1, 2):
+        cluster.expect_refusal(ordinal, "list all servers before you scale up")
+    cluster.terminal.edit(SERVER_LIST, three)
+    for what in ("two empty pods start without the first", "two pods that have no vote start without the first"):
+        cluster.power_off(0, 1, 2)
+        cluster.terminal.apply()
+        cluster.delete(1, 2)
+        cluster.power_on(1, 2)
+        cluster.expect_no_service((1, 2), what)
+        cluster.power_on(0)
+        cluster.settle(what)
 
 
-def mere_scaling(pods):
-    pods.settle("first start with more pods than members", replicas=5)
-    pods.delete(4, 3, 2, 1)
-    expect_no_service(pods, "scaled to one")
-    pods.settle("scaled to one and back")
-    reconfigure(pods, 5, add=[4, 5])
-    pods.settle("five voters on three pods", replicas=3)
-    reconfigure(pods, 3, remove=[4, 5])
-    pods.settle("removed servers return with their volumes", replicas=5)
-    reconfigure(pods, 5, add=[4, 5])
-    pods.lose_volume(4)
-    pods.settle("a later member loses its volume")
-    pods.delete(2)
-    pods.lose_volume(0)
-    pods.lose_volume(1)
-    pods.create(0)
-    pods.create(1)
-    expect_no_service(pods, "two empty first members")
-    pods.settle("two of five volumes lost while a third pod is away")
-    reconfigure(pods, 1, remove=[2, 3, 4, 5])
-    pods.settle("5 to 1", replicas=1)
-    pods.delete(0)
-    pods.settle("the last one restarted")
+def mere_scaling(cluster):
+    cluster.terminal.edit("replicas: 3", "replicas: 5")
+    cluster.follow("Start the ensemble.")
+    cluster.scale(1)
+    cluster.expect_no_service([0], "one pod is left")
+    cluster.scale(5)
+    cluster.settle("the other four pods return")
+    cluster.reconfigure(ADD_4_AND_5, voters=5)
+    cluster.scale(3)
+    cluster.settle("three of five voters are left")
+    cluster.reconfigure("zk reconfig -remove 4,5", voters=3)
+    cluster.scale(5)
+    cluster.settle("removed servers return with their volumes")
+    cluster.reconfigure(ADD_4_AND_5, voters=5)
+    cluster.lose_volumes(4)
+    cluster.power_on(4)
+    cluster.settle("a later member loses its volume")
+    cluster.power_off(2)
+    cluster.lose_volumes(0, 1)
+    cluster.power_on(0, 1)
+    cluster.expect_no_service((0, 1, 3, 4), "two of the first members are empty")
+    cluster.power_on(2)
+    cluster.settle("two of five volumes are lost while a third pod is down")
+    cluster.reconfigure("zk reconfig -remove 2,3,4,5 && replicas 1", voters=1)
+    cluster.delete(0)
+    cluster.settle("the last server restarts")
 
 
-def restore(pods):
-    pods.settle("first start")
-    backup, restored, pod = pods.node.folder / "backup", pods.node.folder / "restored", pods.pods[0]
-    saved = dict(pods.acknowledged)
-    wait_until(pods.writers[0].names, "the pod has all that was acknowledged")
-    for words in (["backup", "http://localhost:8080", backup, *AS_SUPER], ["restore", backup, restored, "--servers", "3"]):
-        result = pod.tool(*words)
-        expect_equal(result.returncode, 0, result.stderr)
+def restore(cluster):
+    terminal = cluster.terminal
+    cluster.follow("Start the ensemble.")
+    cluster.reconfigure(procedures()["Grow from three servers to five."], voters=5)
+    saved = dict(cluster.acknowledged)
+    cluster.wait(cluster.writers["conclave-0"].nodes, "pod 0 has every acknowledged write")
+    forwarding = terminal.start(procedures()["Keep this running in a second terminal."])
+    cluster.wait(lambda: status("127.0.0.1", 8080, "/console") == 200, "the console answers on the forwarded port")
+    cluster.follow("Take a backup.")
+    end_process(forwarding)
+    terminal.run("zk create /after-the-backup")
+
+    # One volume is new, and the others hold data that are newer than the backup.
+    cluster.lose_volumes(1)
+    cluster.wait(lambda: (cluster.api.get(f"{CORE}/pods/conclave-1") or {"spec": {}})["spec"].get("nodeName"),
+                 "pod 1 has a new volume")
+    volumes = [cluster.container(ordinal).volumes["data"] for ordinal in (0, 2)]
+    terminal.run(procedures()["Stop the servers and restore three volumes."])
+    cluster.expect_apply_changes_nothing("the volumes are restored")
+    expect(all(any(volume.glob(".old-*/version-2/log.*")) for volume in volumes), "the old files were not kept")
+    cluster.acknowledged.clear()
+    cluster.acknowledged.update(saved)
+
+    def swap_volumes():
+        spare = volumes[0].rename(cluster.node.folder / "spare")
+        volumes[1].rename(volumes[0])
+        spare.rename(volumes[1])
+    swap_volumes()
+    cluster.scale(1)
+    cluster.expect_refusal(0, "the volume of another server")
+    cluster.power_off(0)
+    swap_volumes()
+    cluster.power_on(0, 1)
+    cluster.reconfigure("replicas 3", voters=3)
+    expect("after-the-backup" not in cluster.wait(cluster.writers["conclave-0"].nodes, "a read succeeds"),
+           "a write from after the backup has survived the restore")
+    cluster.reconfigure(procedures()["Grow from three servers to five."], voters=5)
+
+
+def disruptions(cluster):
+    terminal = cluster.terminal
+    expect("violates PodSecurity" in terminal.attempt("kubectl run plain --image=conclave --dry-run=server")[1],
+           "the namespace admits a pod without a security context")
+    correct = terminal.edit('ZOO_INIT_LIMIT, value: "10"', 'ZOO_INIT_LIMIT, value: "ten"')
+    terminal.apply()
     for ordinal in range(3):
-        pods.lose_volume(ordinal)
-    pods.acknowledged = saved
+        cluster.expect_refusal(ordinal, "ten")
+    broken = cluster.container(0)
+    cluster.wait(lambda: cluster.api.get(f"{CORE}/pods/conclave-0")["status"]["phase"] == "Running", "pod 0 has started")
+    expect_equal(evict(cluster, 0), 201, "the status of an eviction while no pod is ready")
+    cluster.wait(lambda: cluster.container(0) is not broken, "the evicted pod is replaced")
+    cluster.expect_refusal(0, "ten")
+    terminal.edit('ZOO_INIT_LIMIT, value: "ten"', correct)
+    cluster.follow("Apply a correction while no pod is ready.")
 
-    def fill(ordinal, id_):
-        shutil.rmtree(pods.volume(ordinal), ignore_errors=True)
-        shutil.copytree(restored / str(id_), pods.volume(ordinal))
-        subprocess.run(["chown", "-R", str(pods.node.image.user), pods.volume(ordinal)], check=True)
-    fill(0, 2)
-    expect_refusal(pods, 0, "the volume of another server")
-    for ordinal in range(3):
-        fill(ordinal, ordinal + 1)
-    pods.settle("restored from a backup")
+    cluster.wait(lambda: cluster.api.get(BUDGET)["status"]["disruptionsAllowed"], "the budget allows an eviction")
+    expect_equal([evict(cluster, 0), evict(cluster, 1)], [201, 429], "the statuses of two evictions in a row")
+    cluster.settle("a pod is evicted")
 
-
-def image(pods):
-    """`docker run` without any option."""
-    pod = Pod(pods.node, "3f2a9c", {"containers": [{}]}, {"CONCLAVE_LOG_FORMAT": "json"})
-    wait_until(lambda: status(pod.address, 8080, "/readyz") == 200, f"the admin port answers {GATEWAY}", 60)
-    expect_equal(pod.tool("shell", "--server", pod.address + ":2181", "create", "/a").returncode, 0, "a write")
-    expect_equal(pod.delete(), 0, "the status after SIGTERM")
+    for variant in ("OrderedReady", "Parallel"):
+        terminal.variant = variant
+        expect("Forbidden" in terminal.attempt("deploy")[1], "the variant can be changed in place")
+        roll(cluster, procedures()["Switch to the other variant."], f"a switch to {variant}")
+        expect_equal(cluster.api.get(STATEFUL_SET)["spec"]["podManagementPolicy"], variant, "the policy")
 
 
-def acted(scene, kustomization):
+def image(node):
+    """Starts a container with the Dockerfile's defaults, which needs no control plane."""
+    container = Container(node, "3f2a9c", {"containers": [{}]}, {"CONCLAVE_LOG_FORMAT": "json"}, {})
+    wait_until(lambda: status(container.address, 8080, "/readyz") == 200, "the admin port answers other hosts", 60)
+    subprocess.run([conclave_tool(), "shell", "--server", f"{container.address}:2181", "create", "/a"], check=True,
+                   timeout=60)
+    expect_equal(container.stop(), 0, "the exit status after SIGTERM")
+
+
+def isolated(scenario, *variant):
     def check():
-        trial = "ip link add name pods type bridge && ip link add name one type veth peer name two && unshare -u chroot / true"
+        unused = [title for title in procedures() if f'"{title}"' not in Path(__file__).read_text()]
+        expect_equal(unused, [DEFINITIONS], "the code blocks of the manual that no scenario names")
         if os.geteuid() != 0 or not all(map(shutil.which, ("unshare", "nsenter", "ip"))):
             raise Skipped("needs root, unshare, nsenter and ip")
-        result = subprocess.run([*ISOLATED, "sh", "-c", trial], capture_output=True, text=True, check=False)
+        trial = "ip link add name pods type bridge; ip link add name one type veth peer name two; unshare -u chroot / true"
+        result = subprocess.run([*ISOLATED, "sh", "-ec", trial], capture_output=True, text=True, check=False, timeout=60)
         if result.returncode:
             raise Skipped(f"cannot make namespaces with a bridge: {result.stderr.strip()}")
+        install()
         folder = temporary_folder()
-        process = spawn([*ISOLATED, sys.executable, "-m", __name__, scene.__name__, kustomization, folder],
+        process = spawn([*ISOLATED, sys.executable, "-m", __name__, scenario.__name__, folder, *variant],
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         output = process.communicate(timeout=900)[0]
         logs = {path.stem: path.read_text().splitlines() for path in sorted(Path(folder).glob("*.log"))}
@@ -183,32 +242,36 @@ def acted(scene, kustomization):
     return check
 
 
-def check_schema():
-    import kubernetes_validate
-    for kustomization in ("Parallel", "OrderedReady"):
-        objects = resources(kustomization)
-        labels = of_kind(objects, "StatefulSet")[0]["spec"]["template"]["metadata"]["labels"]
-        for item in objects:
-            kubernetes_validate.validate(item, kubernetes_validate.utils.latest_version(), strict=True)
-            selector = item["spec"]["selector"]
-            expect_equal(selector.get("matchLabels", selector), labels, f"the selector of the {item['kind']}")
+def main(scenario, folder, variant=None):
+    # Listing the checks must work without kazoo, which this module imports.
+    from .kube_cluster import Cluster
+    logging.disable()
+    node = Node(folder)
+    # The kernel kills the namespace's other processes after this one, so no thread sees the API server disappear.
+    atexit.unregister(clean_up)
+    if not variant:
+        globals()[scenario](node)
+        return
+    cluster = Cluster(node, variant)
+    try:
+        globals()[scenario](cluster)
+    except Failure:
+        print(cluster.terminal.run("kubectl get statefulset,pod,pvc -o wide; kubectl events | tail"), flush=True)
+        raise
 
 
-CHECKS = [
-    ("kube-schema", "the manifests have the schema of Kubernetes, and select their pods", check_schema),
-    ("kube-image", "the image's command and environment make a server", acted(image, "Parallel")),
-    ("kube-life-ordered", "pods in order: start, rolling restart, lost volume, new addresses", acted(life, "OrderedReady")),
-    ("kube-scaling-parallel", "pods in parallel: 1, 3, 5 and 3 servers", acted(scaling, "Parallel")),
-    ("kube-hasty-growth", "new pods begin no ensemble while the only server is away", acted(hasty_growth, "Parallel")),
-]
+CHECKS = []
 LONG_CHECKS = [
-    ("kube-life-parallel", "pods in parallel: start, rolling restart, lost volume, new addresses", acted(life, "Parallel")),
-    ("kube-scaling-ordered", "pods in order: 1, 3, 5 and 3 servers", acted(scaling, "OrderedReady")),
-    ("kube-mere-scaling", "scaling without reconfiguration, old volumes, two lost ones", acted(mere_scaling, "Parallel")),
-    ("kube-restore", "a backup over the admin port, restored to new volumes; a wrong volume", acted(restore, "Parallel")),
+    ("kube-image", "the image's command and environment make a server", isolated(image)),
+    ("kube-life-parallel", "pods in parallel: start, rollouts, lost volumes, new addresses", isolated(life, "Parallel")),
+    ("kube-life-ordered", "pods in order: start, rollouts, lost volumes, new addresses", isolated(life, "OrderedReady")),
+    ("kube-scaling-parallel", "pods in parallel: 1, 3, 5 and 3 servers", isolated(scaling, "Parallel")),
+    ("kube-scaling-ordered", "pods in order: 1, 3, 5 and 3 servers", isolated(scaling, "OrderedReady")),
+    ("kube-hasty-growth", "new pods form no ensemble while the only server is down", isolated(hasty_growth, "Parallel")),
+    ("kube-mere-scaling", "scaling without reconfiguration, old and lost volumes", isolated(mere_scaling, "Parallel")),
+    ("kube-restore", "a backup is restored to new and used volumes; a wrong volume", isolated(restore, "Parallel")),
+    ("kube-disruptions", "a bad variable, evictions, and a switch of the variant", isolated(disruptions, "Parallel")),
 ]
 
 if __name__ == "__main__":
-    from .kube_controller import StatefulSet
-    logging.disable()
-    globals()[sys.argv[1]](StatefulSet(Node(sys.argv[3]), sys.argv[2]))
+    main(*sys.argv[1:])

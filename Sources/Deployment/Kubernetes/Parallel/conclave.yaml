@@ -18,7 +18,7 @@ spec:
     - {name: election, port: 3888}
     - {name: metrics, port: 7000}
 ---
-# Leads clients to the pods that are ready.
+# Routes clients to the pods that are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,6 +37,8 @@ metadata:
   name: conclave
 spec:
   maxUnavailable: 1
+  # Without this policy, an ensemble that has no ready pod would block every node drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: conclave
@@ -47,10 +49,11 @@ metadata:
   name: conclave
 spec:
   serviceName: conclave
+  # Change the number here. The next kubectl apply would undo a kubectl scale, and could delete voters.
   replicas: 3
   # OrderedReady needs another readiness probe: see ../OrderedReady.
   podManagementPolicy: Parallel
-  # A rollout goes on when DNS caches have dropped a pod's old address: until then it could not lead.
+  # A rollout waits until DNS caches have dropped a pod's old address, because the pod cannot lead before then.
   minReadySeconds: 30
   selector:
     matchLabels:
@@ -72,7 +75,7 @@ spec:
           type: RuntimeDefault
       affinity:
         podAntiAffinity:
-          # Preferred, so that it starts on one node too. Make it required in production.
+          # The rule is only preferred, so that the ensemble also starts on one node. Require it in production.
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
@@ -86,7 +89,7 @@ spec:
           env:
             # conclave-0 is server 1.
             - {name: CONCLAVE_MY_ID, value: ordinal}
-            # The first members. Later ones join them, and get a vote by reconfiguration.
+            # These are the initial members. Later pods join them, and get a vote by reconfiguration.
             - name: ZOO_SERVERS
               value: >-
                 server.1=conclave-0.conclave:2888:3888;2181
@@ -102,7 +105,7 @@ spec:
             - {name: ZOO_DATA_LOG_DIR, value: /data}
             - {name: ZOO_INIT_LIMIT, value: "10"}
             - {name: ZOO_SYNC_LIMIT, value: "5"}
-            # A pod's name may lead nowhere, or to its last address, for some seconds.
+            # A pod's name may not resolve, or resolve to its previous address, for a few seconds.
             - {name: CONCLAVE_CFG_QUORUM_LISTEN_ON_ALL_IPS, value: "true"}
             - {name: CONCLAVE_CFG_CNX_TIMEOUT, value: "2000"}
             - {name: CONCLAVE_CFG_FASTLEADER_MAX_NOTIFICATION_INTERVAL, value: "2000"}
@@ -133,7 +136,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          # No CPU limit: a throttled leader delays every write.
+          # There is no CPU limit, because a throttled leader delays every write.
           resources:
             requests: {cpu: 250m, memory: 512Mi}
           securityContext:

@@ -3,17 +3,30 @@
 groups:
   - name: conclave
     rules:
+      - alert: ConclaveNoTargets
+        expr: |
+          absent(up{job=~".*conclave.*"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus knows no Conclave server.
+          description: Check that the pods exist and have addresses, and that the name of their scrape job contains "conclave".
+
+      # Service discovery drops a pod that is deleted or has no address, so its series `up` ends instead of becoming 0.
+      # This rule therefore remembers each ensemble for a day. Silence it for a day if you remove or rename an ensemble.
       - alert: ConclaveNoLeader
         expr: |
-          count by (job, namespace, ensemble) (up{job=~".*conclave.*"})
+          count by (job, namespace, ensemble) (count_over_time(up{job=~".*conclave.*"}[1d]))
           unless count by (job, namespace, ensemble) (conclave_serving{job=~".*conclave.*"} == 1)
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: No reachable server has a quorum.
-          description: "{{ $labels.job }} {{ $labels.namespace }} {{ $labels.ensemble }}: Start the servers that are down. The logs name the peers that cannot be reached."
+          description: "{{ $labels.job }} {{ $labels.namespace }} {{ $labels.ensemble }}: Start the servers that are down or missing. The logs name the peers that cannot be reached."
 
+      # A target that vanishes may have been removed on purpose. If it is still a voter, ConclaveVoterMissing reports it.
       - alert: ConclaveServerDown
         expr: |
           up{job=~".*conclave.*"} == 0
@@ -67,6 +80,7 @@ groups:
           summary: The server rejoined more than six times in 15 minutes.
           description: "{{ $labels.instance }}: Look for packet loss, CPU limits and disk stalls."
 
+      # The threshold grows with the load: the lag must also exceed what the leader commits in a second.
       - alert: ConclaveFollowerBehind
         expr: |
           conclave_follower_lag_transactions{job=~".*conclave.*"} > 100
@@ -76,8 +90,9 @@ groups:
           severity: warning
         annotations:
           summary: A follower lags by over 100 transactions and a second of writes.
-          description: "{{ $labels.instance }}: Check disk and network of the follower in the label server."
+          description: "{{ $labels.instance }}: Check the disk and the network of server {{ $labels.server }}."
 
+      # The threshold grows with the load: more requests must wait than the server answers in a second.
       - alert: ConclaveRequestsQueued
         expr: |
           outstanding_requests{job=~".*conclave.*"} > 10 > rate(packets_sent[2m])
@@ -149,10 +164,14 @@ groups:
           summary: Clients keep being refused for a limit.
           description: "{{ $labels.instance }}: Check maxClientCnxns, maxCnxns and the connection throttle."
 
+      # The second condition finds a mismatch during startup, when the first scrape already sees a count above 0.
       - alert: ConclaveDigestMismatch
         expr: |
-          digest_mismatches_count{job=~".*conclave.*"} > 0
-          unless digest_mismatches_count == digest_mismatches_count offset 1h
+          increase(digest_mismatches_count{job=~".*conclave.*"}[1h]) > 0
+          or (
+            digest_mismatches_count{job=~".*conclave.*"} > 0
+            unless digest_mismatches_count == last_over_time(digest_mismatches_count[1d] offset 1h)
+          )
         labels:
           severity: critical
         annotations:
@@ -167,8 +186,9 @@ groups:
           severity: warning
         annotations:
           summary: Over ten logins or TLS handshakes fail in five minutes.
-          description: "{{ $labels.instance }}: The log says who is refused and why."
+          description: "{{ $labels.instance }}: The log names the refused peer and the reason."
 
+      # Lower the threshold if your certificates are short-lived.
       - alert: ConclaveCertificateExpiring
         expr: |
           conclave_certificate_end_seconds{job=~".*conclave.*"} - time() < 7 * 86400

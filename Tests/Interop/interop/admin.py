@@ -12,6 +12,7 @@ from .ensemble import Ensemble
 from .harness import *
 from .jute import *
 from .keys import Keys, run
+from .prometheus import debian_program
 from .words import busy
 
 SUPER = {"Authorization": "digest " + SUPER_PASSWORD}
@@ -98,11 +99,10 @@ def expect_names(server, exposed):
 
 def lint(exposed):
     """Apache's names break conventions of Prometheus. Nothing else may be found."""
-    if not shutil.which("promtool"):
-        return "promtool is not installed"
+    promtool = debian_program("promtool")
     own = [line for line in exposed.splitlines(True) if re.match(r"(# \w+ )?(conclave|process)_", line)]
-    run("promtool", "check", "metrics", given="".join(own))
-    remarks = run("promtool", "check", "metrics", given=exposed, status=3).splitlines()
+    run(promtool, "check", "metrics", given="".join(own))
+    remarks = run(promtool, "check", "metrics", given=exposed, status=3).splitlines()
     expect_equal([line for line in remarks if not re.search(r'"_(total|count)" suffix$|abbreviated units$', line)], [],
                  "promtool's remarks")
     return f"promtool: {len(remarks)} remarks on Apache's names, no other"

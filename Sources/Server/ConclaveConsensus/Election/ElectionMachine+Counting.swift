@@ -88,7 +88,8 @@ extension ElectionMachine {
         let ballots = looking.ballots
         let settled = looking.settled
         if ballot.round == round, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),
-            leads(ballot, in: ballots), !hasForgotten, peerHistories.allows(ballot.vote)
+            leads(ballot, in: ballots), !hasForgotten, peerHistories.allows(ballot.vote),
+            !awaitsAllVoters(before: ballot.vote)
         {
             return decide(ballot.vote, round: round, now: now)
         }
@@ -115,7 +116,7 @@ extension ElectionMachine {
         var best: Ballot?
         for server in voters {
             guard let ballot = settled[server], ballot.state == .leading, ballot.vote.leader == server,
-                !isKnownUnreachable(server), peerHistories.allows(ballot.vote),
+                !isKnownUnreachable(server), peerHistories.allows(ballot.vote), !awaitsAllVoters(before: ballot.vote),
                 (looking.own.peerEpoch, looking.own.zxid) <= (ballot.vote.peerEpoch, ballot.vote.zxid),
                 !reachesQuorum || isQuorum({ $0 == options.myID || settled[$0]?.agreesSettled(with: ballot) == true })
             else { continue }

@@ -116,11 +116,18 @@ extension ElectionMachine {
         return false
     }
 
+    /// Whether ``beginsWithAllVoters`` forbids this server to complete the quorum of an empty candidate. This also
+    /// applies if the candidate already leads, because it may have heard the missing voter before that voter had data.
+    func awaitsAllVoters(before candidate: Vote) -> Bool {
+        beginsWithAllVoters && memory != .whole && memory != .new && candidate.end <= .empty
+            && peers.contains { !$0.hasSpoken }
+    }
+
     /// Returns until when to delay electing an empty candidate, because a voter that has not been heard yet may have
     /// data; `nil` for no delay. A voter that stays silent for the connect timeout counts as absent.
     func bootstrapDeadline(before proposal: Vote, now: Instant) -> Instant? {
         guard memory != .whole, proposal.end <= .empty else { return nil }
-        if beginsWithAllVoters, memory != .new, peers.contains(where: { !$0.hasSpoken }) { return .distantFuture }
+        if awaitsAllVoters(before: proposal) { return .distantFuture }
         guard peers.contains(where: { !$0.hasSpoken && !$0.isAbsent }) else { return nil }
         let end = (firstStart ?? now).advanced(byMilliseconds: options.connectTimeoutMilliseconds)
         return now < end ? end : nil

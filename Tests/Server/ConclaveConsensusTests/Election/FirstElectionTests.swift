@@ -24,4 +24,17 @@ struct FirstElectionTests: ElectionConversation {
         hear(.looking, leader: 5, zxid: 0, round: 1, from: 1)
         #expect(machine.state == .following)
     }
+
+    @Test(
+        "An empty server that begins with all voters does not complete the quorum of an empty leader",
+        arguments: [1, 7] as [Int64], [true, false])
+    mutating func emptyLeader(_ leadersRound: Int64, _ beginsWithAll: Bool) {
+        (machine.memory, machine.beginsWithAllVoters) = (.empty, beginsWithAll)
+        start(zxid: 0)
+        if leadersRound == 1 { hear(.looking, leader: 5, zxid: 0, round: 1, from: 5) }
+        hear(.following, leader: 5, zxid: 0, round: leadersRound, from: 3)
+        hear(.leading, leader: 5, zxid: 0, round: leadersRound, from: 5)
+        wait(600_000)
+        #expect(machine.state == (beginsWithAll ? .looking : .following))
+    }
 }

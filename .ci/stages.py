@@ -148,6 +148,9 @@ STAGES = [
         f"{INTEROP} Tests/Interop/run healing-apache",
         "Benchmarks/slow-disks",
     ], needs=["release"]),
+    Stage("kubernetes", "deep", "the manifests and the manual's procedures, with the real API server and controllers", [
+        f"{INTEROP} Tests/Interop/run --jobs 2 kube",
+    ], needs=["release"]),
     Stage("more-seeds", "deep", "simulations on the fixed seeds that follow those of the gate", [
         f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"
         for options, seeds in SWEEPS.items()

@@ -18,13 +18,17 @@ final class EmbeddedServer: Sendable {
     private let events: EventDispatcher<ServerEvent>
     private let lifetime = Mutex<Task<Void, Never>?>(nil)
     private let started = OneShot<Result<ZooKeeperServer, ZooKeeperError>>()
+    private let hasServed = OneShot<Void>()
     /// Fires with `true` when the server has stopped, or with `false` when ``stopLimit`` has passed.
     private let stopped = OneShot<Bool>()
 
     /// - Parameter members: the member list, for messages.
     init(_ configuration: ServerConfiguration, members: String, events: EventDispatcher<ServerEvent>) {
         var configuration = configuration
-        configuration.onEvent = { events.tell($0) }
+        configuration.onEvent = { [hasServed] event in
+            if event.kind == .serving { hasServed.fire(()) }
+            events.tell(event)
+        }
         self.configuration = configuration
         self.members = members
         self.events = events
@@ -32,15 +36,13 @@ final class EmbeddedServer: Sendable {
 
     var isServing: Bool { if case .success(let server) = started.value { server.isServing } else { false } }
 
-    private var storedList: StoredMemberList { StoredMemberList(inDataDirectory: configuration.dataDirectory) }
-
     /// Starts the server, and waits until it has loaded its data and opened its ports.
     ///
     /// A storage error in a directory that has worked before is only reported, like a disk failure at any later time.
     /// In a new directory, it is more likely a wrong path or permission, and is thrown.
-    func start() async throws {
-        let hasWorkedBefore = configuration.ensemble != nil && storedList.exists
-        lifetime.withLock { $0 = Task.detached { await self.runUntilCancelled() } }
+    func start(in directory: DataDirectory) async throws {
+        let hasWorkedBefore = configuration.ensemble != nil && directory.hasHostedMember
+        lifetime.withLock { $0 = Task.detached { await self.runUntilCancelled(hadData: directory.hasJoinedEnsemble) } }
         guard case .failure(let error) = try await started.wait() else { return }
         guard error.code == .storageFailure, hasWorkedBefore else { throw error }
         events.tell(
@@ -61,12 +63,12 @@ final class EmbeddedServer: Sendable {
             ServerEvent(.warning, "the local server is waiting for its disk, and stops in the background", .diskSlow))
     }
 
-    private func runUntilCancelled() async {
+    private func runUntilCancelled(hadData: Bool) async {
         defer { stopped.fire(true) }
         do throws(ZooKeeperError) {
             let server = try await ZooKeeperServer.startEmbedded(configuration)
             started.fire(.success(server))
-            await explainWaitsUntilCancelled(server)
+            await explainWaitsUntilCancelled(server, hadData: hadData)
             await server.stop()
         } catch {
             started.fire(.failure(error))
@@ -74,14 +76,14 @@ final class EmbeddedServer: Sendable {
     }
 
     /// Tells the application at intervals why the server is not ready.
-    private func explainWaitsUntilCancelled(_ server: ZooKeeperServer) async {
+    private func explainWaitsUntilCancelled(_ server: ZooKeeperServer, hadData: Bool) async {
         var pause = Self.firstReminder
         // Sleeping throws only when the task is cancelled.
         while (try? await Task.sleep(for: pause)) != nil {
             pause = Self.reminderInterval
             guard !server.isServing, !server.hasEnded else { continue }
             let reason =
-                storedList.hasJoinedEnsemble
+                hadData || hasServed.value != nil
                 ? "waiting for a majority of \(members) to be running with their data"
                 : "this member has no data yet, and waits until all of \(members) are running or the others have a "
                     + "leader, because a missing member may hold the data"

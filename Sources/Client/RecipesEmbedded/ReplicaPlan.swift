@@ -49,6 +49,7 @@ struct ReplicaPlan: Sendable {
         var (server, warnings) = try ServerConfiguration.parse(
             settings: Self.settings(for: member, in: list, options), origin: "serverSettings",
             dataDirectory: dataDirectory, id: list.id(of: member))
+        server.publishClientPorts { id in list.members[Int(id.rawValue) - 1].port }
         guard client.tls == nil || server.servesClientTLS else {
             throw .invalid("the client uses TLS, so serverSettings needs ssl.keyStore.location")
         }

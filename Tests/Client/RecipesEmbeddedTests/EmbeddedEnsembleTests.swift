@@ -92,20 +92,24 @@ struct EmbeddedEnsembleTests {
 
             await replicas.stop(0)
             replicas.members.removeLast()
-            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0) }
-            #expect(error?.code == .badConfiguration)
+            for role: EmbeddedEnsembleOptions.Role in [.member(members[0]), .client] {
+                let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0, role: role) }
+                #expect(error?.code == .badConfiguration)
+            }
         }
     }
 
-    @Test("A member whose storage has failed is told so, and carries on as a client")
-    func failedStorage() async throws {
+    @Test(
+        "A member whose storage has failed is told so, and carries on as a client",
+        arguments: ["version-2", "conclave.servers"])
+    func failedStorage(name: String) async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
             let before = try await token(replicas.clients[0])
             await replicas.stop(0)
-            let folder = URL(filePath: replicas.directory(0) + "/version-2")
-            try FileManager.default.removeItem(at: folder)
-            try Data().write(to: folder)
+            let file = URL(filePath: replicas.directory(0) + "/" + name)
+            try FileManager.default.removeItem(at: file)
+            try Data().write(to: file)
 
             let client = try await replicas.start(0)
             await replicas.events[0]?.until { $0.contains { $0.kind == .failed } }

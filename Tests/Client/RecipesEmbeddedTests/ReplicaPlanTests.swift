@@ -33,6 +33,7 @@ struct ReplicaPlanTests {
             plan(["shop-2.shop:2181", " Shop-0.shop", "shop-1.shop\r\n"], on: "shop-0").server?.ensemble)
         #expect(first.configuration == second.configuration)
         #expect(first.myID == second.myID)
+        #expect(first.configuration.members.map(\.clientPort) == [2181, 2181, 2181])
     }
 
     @Test(

@@ -30,6 +30,18 @@ extension ServerConfiguration {
         return (configuration, warnings)
     }
 
+    /// Adds the members' client ports to the server list, so that the console can ask every member for its status. The
+    /// server's own ports stay as they were parsed.
+    package mutating func publishClientPorts(_ port: (ServerID) -> Int) {
+        guard var members = ensemble?.configuration.members else { return }
+        for index in members.indices {
+            members[index].clientHost = members[index].addresses.first?.host
+            members[index].clientPort = port(members[index].id)
+        }
+        // Client addresses cannot make a valid list invalid.
+        if let list = try? EnsembleConfiguration(members: members) { ensemble?.configuration = list }
+    }
+
     /// Returns a key without the optional prefix `zookeeper.`.
     package static func plainKey(_ key: String) -> String { ConfigurationKey.plain(key) }
 

@@ -17,7 +17,15 @@ package struct StoredMemberList {
     }
 
     /// Whether a member has been started in this directory before.
-    package var exists: Bool { PrivateFile.stamp(files.main) != nil }
+    package var exists: Bool {
+        var disk = FileDisk()
+        do {
+            return try disk.exists(files.main)
+        } catch {
+            // A failing disk is no sign of a new directory, unlike a missing permission.
+            return error.reason != .notPermitted
+        }
+    }
 
     /// Whether the server in this directory has ever led or followed.
     package var hasJoinedEnsemble: Bool {
@@ -30,6 +38,14 @@ package struct StoredMemberList {
         }
     }
 
+    /// The error for a replica whose members, or whose own membership, differ from the stored list.
+    package var changeRefusal: ZooKeeperError {
+        ZooKeeperError(
+            .badConfiguration,
+            message: "this replica is one of the members in \(files.main), and a rolling restart cannot change them "
+                + "safely; pass the previous list and role, or see docs/Embedding.md#change-the-members")
+    }
+
     /// Records the configured list, or throws if the server has already joined an ensemble that has other members.
     func checkAndStore(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
         guard let list = configuration.ensemble?.configuration else { return }
@@ -39,14 +55,14 @@ package struct StoredMemberList {
         } catch {
             throw ZooKeeperError(.storageFailure, path: error.path, message: error.message)
         }
-        let stored = try ConfigurationSource.list(in: files.main)
-        guard stored?.members != list.members else { return }
-        guard stored == nil || !hasJoinedEnsemble else {
-            throw ZooKeeperError(
-                .badConfiguration,
-                message: "the members differ from those in \(files.main), and a rolling restart cannot change them "
-                    + "safely; pass the previous list, or see docs/Embedding.md#change-the-members")
+        let stored: EnsembleConfiguration?
+        do throws(ZooKeeperError) {
+            stored = try ConfigurationSource.list(in: files.main)
+        } catch {
+            throw ZooKeeperError(.storageFailure, message: error.message)
         }
+        guard stored?.members != list.members else { return }
+        guard stored == nil || !hasJoinedEnsemble else { throw changeRefusal }
         try files.activate(list, clients: .kept)
     }
 }

@@ -152,9 +152,14 @@ struct LoadRun: ~Copyable {
             poller.close()
             throw error
         }
-        server = engine.server
+        self.init(lanes: lanes, poller: poller, server: engine.server)
+    }
+
+    /// Debian's Swift 6.2 crashes if a throwing initialiser of this noncopyable type sets the properties itself.
+    private init(lanes: [Lane], poller: consuming SystemPoller, server: ServerProcess?) {
         self.lanes = lanes
         self.poller = poller
+        self.server = server
     }
 
     mutating func close() { poller.close() }

@@ -48,7 +48,8 @@ final class Live: Sendable {
     func names(with client: ZooKeeperClient) async throws -> [String] {
         do {
             return try await client.children(of: path).names
-        } catch let error where error.code == .noNode {
+        } catch {
+            guard error.code == .noNode else { throw error }
             return []
         }
     }

@@ -213,8 +213,9 @@ extension ZooKeeperClient {
             do {
                 guard let change = try await changeUnless(count, membersOf: path) else { return }
                 if reached == nil { _ = try await change.fired() } else { await Task.yield() }
-            } catch let error where error.code == .noNode {
-                // Removed since it was there.
+            } catch {
+                // The node may have been removed since it was seen.
+                guard error.code == .noNode else { throw error }
             }
         }
     }

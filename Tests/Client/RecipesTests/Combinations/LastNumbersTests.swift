@@ -8,7 +8,8 @@ import Testing
 @Suite("Ids at the end of a node's sequence numbers", .live)
 struct LastNumbersTests {
     @Test(
-        "They end with an error, and none comes twice", arguments: [ContenderName.lastSequence - 3, .max - 2, .max],
+        "They end with an error, and none comes twice",
+        arguments: [ContenderName.lastSequence - 3, Int32.max - 2, Int32.max],
         [false, true])
     func exhaustion(next: Int32, kept: Bool) async throws {
         try await CountersNearTheEnd.run(["/ids": next]) { connect in

@@ -35,7 +35,8 @@ struct LongQueueTests {
         do {
             _ = try await client.watch(path + "-probe", recursive: true)
             return true
-        } catch let error where error.code == .marshallingError {
+        } catch {
+            guard error.code == .marshallingError else { throw error }
             return false
         }
     }

@@ -153,7 +153,8 @@ struct LockExamples {
     func once() async throws {
         try await Live.withEnsemble { ensemble in
             var migrations = 0
-            func migrate(fencingToken: FencingToken) async throws { migrations += 1 }
+            // Swift 6.2 does not apply the package's default isolation to this local function.
+            nonisolated(nonsending) func migrate(fencingToken: FencingToken) async throws { migrations += 1 }
 
             for _ in 1...2 {
                 try await Once(ensemble, at: "/migrations/v42").run { grant in

@@ -32,7 +32,7 @@ struct QueueEndTests {
 
     @Test("Where the counter stands still nothing is put, and items are still taken, returned and parted")
     func standstill() async throws {
-        try await CountersNearTheEnd.run(["/q": .max - 2]) { connect in
+        try await CountersNearTheEnd.run(["/q": Int32.max - 2]) { connect in
             let client = try await connect()
             for items in [["a"], ["b"], ["c", "d"]] {
                 let envelope = CuratorEnvelope.seal(items.map { Array($0.utf8) })

@@ -1,4 +1,4 @@
-"""Uses the package as a dependency: a type-check for macOS, and a build with `-suppress-warnings` as in Xcode."""
+"""Uses the package as a dependency: checks for macOS, and a build with `-suppress-warnings` as in Xcode."""
 import json
 import re
 import tempfile
@@ -49,14 +49,26 @@ def check_first_program(root: Path, sdk: SDK, package: manifest.Package) -> list
     return []
 
 
-def build(root: Path, is_strict: bool) -> str:
-    """Only the lowest module is compiled: the conflict is one of options, whatever the sources are."""
+def swift_build(root: Path, user: str, options: list[str], environment: dict[str, str]) -> str:
+    """Runs `swift build` on a new package whose manifest is `user`, and returns the output if the command fails."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "Package.swift").write_text(USER.replace("PATH", json.dumps(str(root), ensure_ascii=False)), encoding="utf-8")
+        Path(folder, "Package.swift").write_text(user.replace("PATH", json.dumps(str(root), ensure_ascii=False)), encoding="utf-8")
         Path(folder, "Sources", "User").mkdir(parents=True)
         Path(folder, "Sources", "User", "User.swift").write_text("import Recipes\n", encoding="utf-8")
-        return run(["swift", "build", "--package-path", folder, "--target", "ConclaveCore", "--jobs", "1",
-                    "-Xswiftc", "-suppress-warnings"], manifest.environment(is_strict))
+        return run(["swift", "build", "--package-path", folder, *options], environment)
+
+
+def build(root: Path, is_strict: bool) -> str:
+    """Only the lowest module is compiled: the conflict is one of options, whatever the sources are."""
+    return swift_build(root, USER, ["--target", "ConclaveCore", "--jobs", "1", "-Xswiftc", "-suppress-warnings"],
+                       manifest.environment(is_strict))
+
+
+def plan_for_macos(root: Path, user: str) -> str:
+    """Makes SwiftPM plan a build for macOS, which compares the packages' minimum versions but compiles no module."""
+    # SwiftPM needs a path for Apple's libtool, although planning never runs that program.
+    return swift_build(root, user, ["--triple", "arm64-apple-macosx", "--print-manifest-job-graph"],
+                       manifest.environment(is_strict=False) | {"LIBTOOL": "/bin/false"})
 
 
 def check(root: Path, work: Path) -> list[str]:
@@ -68,4 +80,8 @@ def check(root: Path, work: Path) -> list[str]:
         complaints.append(f"dependency: the build with -suppress-warnings fails:\n{failure}")
     if "conflicting options" not in build(root, is_strict=True):
         complaints.append("dependency: the build does not notice that warnings are errors, so it proves nothing")
+    if failure := plan_for_macos(root, USER):
+        complaints.append(f"dependency: SwiftPM rejects a dependent package that declares macOS 15:\n{failure}")
+    if "requires macos 14.0, but depends on" not in plan_for_macos(root, USER.replace(".v15", ".v14")):
+        complaints.append("dependency: SwiftPM does not report that macOS 14 is too old, so the plan proves nothing")
     return complaints

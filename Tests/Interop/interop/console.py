@@ -131,7 +131,7 @@ def check_views():
         visit_recipes(browser)
         visit_tree(browser, client)
         browser.click("Sessions")
-        browser.sees("/locks/orders/…")
+        browser.sees("holds /locks/orders", "waits /locks/orders")
         expect("anna" not in browser.text, "a stranger sees identities")
         sign_in(browser, *SUPER_PASSWORD.split(":"))
         browser.sees("digest:" + SHOWN + CONTROLS_SHOWN)

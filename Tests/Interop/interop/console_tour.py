@@ -1,5 +1,6 @@
 """A browser searches and changes the tree, ends sessions, and watches an ensemble fall apart."""
 
+import contextlib
 import json
 import pathlib
 
@@ -10,12 +11,14 @@ from .console_search import create_all
 from .harness import (
     SUPER_PASSWORD,
     Conclave,
+    Failure,
     expect,
     expect_equal,
     temporary_folder,
     wait_until,
 )
 from .jute import CREATE, EXISTS, GET_DATA, create_, open_session, path_watch_
+from .recipe_scene import staged
 
 DOCUMENT = '{"id":9007199254740993,"tags":[],"note":"<b>a, {b}\\"</b>"}'
 
@@ -114,7 +117,7 @@ def holder(ensemble, id_):
 def end_sessions(browser, clients):
     """At the console of server 1."""
     browser.click("Sessions")
-    browser.sees("4 sessions", "\t1 here\t127.0.0.1:", *(f"0x{clients[id_].session:x}\t{id_}\t127.0.0.1:" for id_ in (2, 3, 4)))
+    browser.sees("4 sessions", "\t1 here\t127.0.0.1:", *(f"worker-{id_}\n\t{id_}\t127.0.0.1:" for id_ in (2, 3, 4)))
     sign_in(browser, "super", "invented")
     browser.click(f"0x{clients[1].session:x}")
     browser.sees("Watches, 1", "/awaited" + SHOWN, "Only the super user")
@@ -166,6 +169,61 @@ def check_ensemble():
     expect_equal(browser.heard("Runtime.exceptionThrown"), [], "errors of the script")
 
 
+def expect_sessions(browser, wanted):
+    """Waits until the table has exactly these rows. Each is a client's name, followed by the lines about its nodes."""
+    def rows():
+        return sorted(browser.value("""[...document.querySelectorAll('tbody tr')].map(row =>
+            [row.innerText.trim().split('\\n')[0].replace(/:\\d+$/, ''),
+             ...[...row.querySelectorAll('.owned')].map(line => line.innerText)].join(' | '))"""))
+    with contextlib.suppress(Failure):  # The comparison below gives the better message.
+        wait_until(lambda: rows() == sorted(wanted), "the sessions are listed", pause=0.1)
+    expect_equal(rows(), sorted(wanted), "the sessions")
+
+
+def check_roles():
+    from kazoo.security import make_digest_acl
+    browser = Browser()
+    with staged() as scene:
+        wanted = []
+        for kind, path, words, roles in (
+            ("lock", "/locks/orders", ["lock"], {"billing-1": "holds", "billing-2": "waits"}),
+            ("semaphore", "/imports", ["semaphore", "--limit", "1"], {"import-1": "holds", "import-2": "waits"}),
+            ("election", "/" + MARKUP, ["elect"], {MARKUP: "leads", "long" * 20: "stands by"}),
+            ("schedule", "/jobs/report", ["schedule", "@yearly"], {"cron-1": "on duty", "cron-2": "stands by"}),
+        ):
+            for waiters, (name, role) in enumerate(roles.items()):
+                scene.running(*words, path, "--identity", name, "--", "sleep", "600")
+                scene.card(path, holders=1, waiters=waiters)
+                wanted.append(f"{name} | {role} {path} {kind}".replace(MARKUP, SHOWN))
+        # A stranger may not read the first reader's node, but must still see that the writer has to wait.
+        private = scene.kazoo()
+        private.create("/prices")
+        reader = private.create("/prices/__rlock__", b"private-reader", [make_digest_acl("anna", "x", all=True)],
+                                ephemeral=True, sequence=True)
+        # kazoo's locks must read their predecessor, so these contenders are created directly.
+        for mark, name in (("__lock__", b"writer"), ("__rlock__", b"late-reader")):
+            scene.kazoo().create("/prices/" + mark, name, ephemeral=True, sequence=True)
+        wanted.append("late-reader | waits, shared /prices lock")
+
+        browser.open(f"http://127.0.0.1:{scene.server.admin}/console#sessions")
+        expect_sessions(browser, [*wanted, "127.0.0.1", "writer | waits /prices lock"])
+        sign_in(browser, *SUPER_PASSWORD.split(":"))
+        expect_sessions(browser, [*wanted, "private-reader | holds, shared /prices lock", "writer | waits /prices lock"])
+        judge(browser, "roles")
+        private.delete(reader)
+        expect_sessions(browser, [*wanted, "127.0.0.1", "writer | holds /prices lock"])
+        browser.click("<img")
+        browser.sees(f"{SHOWN}\n\nSession 0x", f"leads /{SHOWN} election")
+        judge(browser, "role-details")
+        browser.click("End session")
+        browser.sees(f"End the session of {SHOWN}?")
+        judge(browser, "role-end")
+        browser.click("Cancel")
+        browser.click("/<img")
+        browser.sees("1 leading, 1 standing by")
+    expect_equal(browser.heard("Runtime.exceptionThrown"), [], "errors of the script")
+
+
 def check_mixed():
     with watched("cca", settings={"maxSessionTimeout": 600_000}) as ensemble:
         ensemble[2].settings.update({"conclave.console": "off", "4lw.commands.whitelist": "srvr,mntr,ruok"})
@@ -188,5 +246,6 @@ def check_mixed():
 CHECKS = [
     ("console-tree", "a browser searches, sorts, edits, downloads and deletes", check_tree),
     ("console-ensemble", "a browser finds and ends sessions of other servers, and is warned of failures", check_ensemble),
+    ("console-roles", "a browser sees each session's name, and whether it holds or waits", check_roles),
     ("console-mixed", "sessions are listed and ended under Apache's leader, and beside a server that tells nothing", check_mixed),
 ]

@@ -1,4 +1,11 @@
 /// The commands of the admin port, by Apache's names. `files` is Conclave's own.
+///
+/// Some commands do less than Apache's:
+/// - `initial_configuration` returns the output of `conf`, because the configuration file may contain passwords.
+/// - `observers` returns only ids and queue sizes, so `observer_connection_stat_reset` does nothing.
+/// - Conclave has no trace log, so `get_trace_mask` returns 0 and `set_trace_mask` fails.
+/// - `dump`, `watches` and `watches_by_path` list only the paths that the console would show to the caller.
+/// - `stat_reset` and `connection_stat_reset` reset nothing if the request comes from a browser.
 enum AdminCommand: String, CaseIterable {
     case configuration, connections, dirs, dump, environment, hash, leader, monitor, observers, restore, ruok
     case files, snapshot, stats, watches, zabstate

@@ -94,7 +94,8 @@ struct ConsoleHandler {
         let listings = peers.listings(includesLoopback: caller.isSuper || connection.peer?.isLoopback == true)
         let pages = SessionPages(context, caller, listings)
         if request.text(of: "id") != nil {
-            connection.respond(framed(try pages.page(of: SessionPages.session(in: request)), caller))
+            let step = try pages.page(of: SessionPages.session(in: request))
+            try answer(connection, caller) { step() }
         } else if request.text(of: "sort") != nil {
             let step = pages.search(try ListQuery(request))
             try answer(connection, caller) { step() }

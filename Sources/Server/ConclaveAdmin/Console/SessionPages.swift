@@ -4,7 +4,7 @@ import ConclaveTransport
 import ConclaveTree
 
 /// Builds the console's view of the ensemble's sessions for one request. Long lists are built incrementally, one
-/// session per step.
+/// session or one node per step.
 struct SessionPages {
     private static let tableNodeLimit = 3
 
@@ -27,11 +27,17 @@ struct SessionPages {
         return session
     }
 
-    func page(of session: SessionID) throws(HTTPError) -> JSONObject {
+    /// Returns a step function that describes one session. The function returns `nil` until the page is complete.
+    func page(of session: SessionID) throws(HTTPError) -> () -> JSONObject? {
         let (view, limit) = (currentView, AuthorizedTreeView.rowLimit)
         guard let row = row(of: session, view) else { throw HTTPError(404, "there is no such session") }
         let watched = context.server.watchedPaths(of: session, limit: limit).filter(view.mayList).sorted()
-        return summary.adding(["sessions": [row.object(nodeLimit: limit, view)], "watched": watched.map(\.text)])
+        var describer = SessionDescriber(nodeLimit: limit)
+        describer.begin(row, view)
+        return {
+            if describer.advance(currentView) { return nil }
+            return summary.adding(["sessions": describer.sessions, "watched": watched.map(\.text)])
+        }
     }
 
     /// Returns one page of sessions, sorted by id.
@@ -50,9 +56,10 @@ struct SessionPages {
         // A local session is known only to the server that hosts it, so include the sessions that other servers report.
         var foreign = context.server.options.localSessions ? listings.flatMap { $0.contacts.keys } : []
         var ranking: Ranking<SessionID> = query.ranking()
-        var (page, rows) = (ranking.finish(), [JSONObject]())
+        var (page, describer) = (ranking.finish(), SessionDescriber(nodeLimit: Self.tableNodeLimit))
         return {
             let view = currentView
+            if describer.advance(view) { return nil }
             if let session = foreign.popLast() {
                 if context.server.report(of: session) == nil { known.append(session) }
             } else if let session = known.popLast() {
@@ -61,10 +68,10 @@ struct SessionPages {
                 }
                 if known.isEmpty { page = ranking.finish() }
             } else if let session = page.values.popLast() {
-                if let row = row(of: session, view) { rows.append(row.object(nodeLimit: Self.tableNodeLimit, view)) }
+                if let row = row(of: session, view) { describer.begin(row, view) }
             } else {
                 return summary.adding([
-                    "sessions": Array(rows.reversed()), "matches": ranking.count, "skipped": page.skipped,
+                    "sessions": Array(describer.sessions.reversed()), "matches": ranking.count, "skipped": page.skipped,
                     "after": page.next?.cursor, "isCut": total > HTTPLimits.listed.value,
                 ])
             }

@@ -21,7 +21,9 @@ struct SessionRow {
     func matches(_ pattern: TextPattern, _ view: AuthorizedTreeView) -> Bool {
         let texts = [id.description, contact?.peer ?? ""] + (identities ?? [])
         return texts.contains { pattern.occurs(in: Array($0.utf8.prefix(HTTPLimits.path.value))[...]) }
-            || nodes.contains { pattern.occurs(in: $0.path.utf8[...]) || pattern.occurs(in: data($0.node, view)[...]) }
+            || nodes.contains {
+                pattern.occurs(in: $0.path.utf8[...]) || pattern.occurs(in: Self.data($0.node, view)[...])
+            }
     }
 
     func key(_ order: Order) -> SortKey {
@@ -39,9 +41,7 @@ struct SessionRow {
 
     func object(nodeLimit: Int, _ view: AuthorizedTreeView) -> JSONObject {
         let shown = nodes.prefix(nodeLimit)
-        let previews: [JSONObject] = shown.map {
-            ["data": Base64.encode(data($0.node, view)), "size": view.tree.dataLength(of: $0.node)]
-        }
+        let previews: [JSONObject] = shown.map { Self.preview(of: $0.node, view) }
         return [
             "id": id.description, "timeout": timeoutMilliseconds, "server": server.map { "\($0)" }, "isHere": isHere,
             "peer": contact?.peer, "since": contact?.since, "requests": contact?.requests,
@@ -50,7 +50,11 @@ struct SessionRow {
         ]
     }
 
-    private func data(_ node: NodeIndex, _ view: AuthorizedTreeView) -> [UInt8] {
+    static func preview(of node: NodeIndex, _ view: AuthorizedTreeView) -> JSONObject {
+        ["data": Base64.encode(data(node, view)), "size": view.tree.dataLength(of: node)]
+    }
+
+    private static func data(_ node: NodeIndex, _ view: AuthorizedTreeView) -> [UInt8] {
         view.data(of: node, limitBytes: Self.previewBytes) ?? []
     }
 }

@@ -3,6 +3,20 @@ import ConclaveTree
 import RecipeLayouts
 
 /// A recipe in use, recognised by its nodes. The layouts are those of Conclave, Curator and kazoo.
+///
+/// Some layouts are ambiguous:
+/// - A free lock and an idle, empty queue are not shown.
+/// - A recipe with a single node is shown as a value, and only if the user searches for its full path. This applies to
+///   a gate, a configuration without history or acknowledgements, and a kazoo `Counter` that is stored as text.
+/// - A double barrier that has not opened looks like a group, as do any unrecognised ephemeral nodes.
+/// - A first-come election looks like a lock, and a node whose only child is `done` looks like a `Once`.
+/// - A node looks like a configuration if it has a child `history` whose children are named only by sequence numbers.
+/// - An item seems to be waiting while a consumer of Curator's that has a lock path works on it.
+/// - The time of a grant is unknown for a Curator lease, for a reader whose predecessor left, and for a grant older
+///   than the loaded snapshot. The console then shows the time since arrival. `conclave inspect` always shows that
+///   time, because it is an ordinary client.
+/// - Only 1 KiB is read of a progress report, an agreement's change or a service instance. Larger records appear
+///   without details, and such a service may look like a group.
 struct Recipe: Equatable {
     /// How many of a node's oldest children, and how many of its newest, are examined to recognise a recipe.
     static let sampleCount = 4

@@ -78,6 +78,7 @@ package enum DropReason: Sendable, Equatable {
     case unknownSession(SessionID)
     case authenticationFailed
     case noSessionInTime
+    case noLoginInTime
     case unknownOperation(Int32)
     case commandAnswered
     case outputLimit(Int)
@@ -107,6 +108,7 @@ extension DropReason: CustomStringConvertible {
         case .unknownSession(let session): "session \(session) is unknown, closing, or its password is wrong"
         case .authenticationFailed: "authentication failed"
         case .noSessionInTime: "no connect request in time"
+        case .noLoginInTime: "the client did not log in within its session timeout"
         case .unknownOperation(let code): "unknown operation \(code)"
         case .commandAnswered: "command answered"
         case .outputLimit(let limit): "slow client: more than \(limit) bytes of watch events are unread"

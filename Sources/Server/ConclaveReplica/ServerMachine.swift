@@ -88,7 +88,9 @@ package struct ServerMachine: Sendable {
         case .abandoned: connections.abandon(slot)
         case .answered(let text): connections.answerCommand(text, slot)
         case .secured(let subject): authenticator.secured(slot, subject: subject, &connections)
-        case .judged(let step): authenticator.judged(step, slot, &connections)
+        case .judged(let step):
+            authenticator.judged(step, slot, &connections)
+            sessions.reattachAfterLogin(on: slot, &connections, &pipeline, &forwarder)
         case .revoked(let reason): authenticator.turnAway(slot, reason, &connections)
         }
     }
@@ -321,13 +323,14 @@ package struct ServerMachine: Sendable {
             || !connections[slot].isReadingPaused && handshake.word(on: slot, connections) != nil
         {
             switch connections[slot].phase {
-            case .established(let id): guard takeRequest(slot, id) || connections[slot].delay != .none else { return }
+            case .established(let id), .loggingIn(let id):
+                guard takeRequest(slot, id) || connections[slot].delay != .none else { return }
             case .fresh:
                 guard let request = handshake.accept(on: slot, as: role, &connections) else { return }
                 if request.session == .none {
                     sessions.create(request, on: slot, &connections, &pipeline, &forwarder)
-                } else if authenticator.allowsReattaching(slot, &connections) {
-                    sessions.reattach(request, on: slot, &connections, &pipeline, &forwarder)
+                } else {
+                    resumeSession(request, on: slot)
                 }
             case .creating: return connections.pause(slot)
             case .closing: return
@@ -341,6 +344,29 @@ package struct ServerMachine: Sendable {
             } else {
                 connections.fail(request, .noNode)
             }
+        }
+    }
+
+    private mutating func resumeSession(_ request: ConnectRequest, on slot: Int) {
+        switch authenticator.takeover(by: slot, &connections) {
+        case .now: sessions.reattach(request, on: slot, &connections, &pipeline, &forwarder)
+        case .afterLogin: if sessions.lookUp(request, on: slot, &connections, &pipeline) { syncBeforeLogin(slot) }
+        case .never: break
+        }
+    }
+
+    /// Brings this server up to date, so that it can tell whether a session exists. A revalidation would tell that too,
+    /// but it extends and moves the session. The sync names no session, so that no leader attributes it to one.
+    private mutating func syncBeforeLogin(_ slot: Int) {
+        let request = Request(
+            slot: slot, connection: connections[slot].id, session: .none, xid: 1, operation: .sync, received: now)
+        if role.isLearning {
+            var body = ByteWriter()
+            body.writePath(.root)
+            forwarder.forward(sync: request, .root, ByteReader(body.bytes), connections[slot].credentials.identities)
+        } else {
+            hasNewSyncs = true
+            if !pipeline.delays(sync: request, .root) { sessions.answerBeforeLogin(on: slot, &connections, &pipeline) }
         }
     }
 
@@ -364,7 +390,9 @@ package struct ServerMachine: Sendable {
     private mutating func dispatch(_ request: Request, _ body: ByteReader) {
         switch request.operation {
         case .auth: return authenticator.authenticate(request, body, &connections)
-        case .sasl: return authenticator.answerSASL(request, body, &connections)
+        case .sasl:
+            authenticator.answerSASL(request, body, &connections)
+            return sessions.reattachAfterLogin(on: request.slot, &connections, &pipeline, &forwarder)
         case .sync: if case .sync(let path)? = request.decode(body) { return sync(request, path, body) }
         // During a local session's upgrade the ping waits like a read, because the leader does not know the session
         // yet.
@@ -494,6 +522,10 @@ package struct ServerMachine: Sendable {
 
     private mutating func finish(sync request: Request, _ path: NodePath) {
         connections.budget.answeredQueued()
+        // A sync without a session comes from `syncBeforeLogin`, and its client waits for a connect response.
+        if request.session == .none, connections.isOpen(request) {
+            return sessions.answerBeforeLogin(on: request.slot, &connections, &pipeline)
+        }
         guard connections.endWrite(request) else { return }
         connections.reply(to: request) { $0.writePath(path) }
         readDeferred(request.slot)

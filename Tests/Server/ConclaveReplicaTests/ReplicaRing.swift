@@ -427,6 +427,7 @@ struct ReplicaRing {
             connection = nodes[index].connectionOpened(
                 peer: "127.0.0.1:4000", peerAddress: "127.0.0.1", at: moment)
         } while received[connection] != nil
+        received[connection] = FrameDecoder()
         var writer = ByteWriter()
         writer.writeConnectFrame(request)
         nodes[index].received(writer.bytes.span, on: connection, at: moment)

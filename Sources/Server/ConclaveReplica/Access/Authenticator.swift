@@ -88,12 +88,18 @@ struct Authenticator: Sendable {
         turnAway(request.slot, "it has no identity of the scheme \(schemes)", &connections)
     }
 
-    /// Whether a connection may take over an existing session. A required certificate cannot be supplied later, so a
-    /// connection without one must not displace the session's owner.
-    mutating func allowsReattaching(_ slot: Int, _ connections: inout ConnectionTable) -> Bool {
-        if connections[slot].credentials.isAdmitted || options.access.requiredSchemes != [.x509] { return true }
+    /// When a connection may take over an existing session.
+    enum Takeover { case now, afterLogin, never }
+
+    /// Decides when a connection may take over an existing session. A required certificate cannot be supplied later, so
+    /// a connection that has no other way to authenticate is closed.
+    mutating func takeover(by slot: Int, _ connections: inout ConnectionTable) -> Takeover {
+        // Waiting for a digest would keep nobody out, because that scheme accepts any password. It would also be
+        // unsafe, because a client without SASL trusts its locks again as soon as it has the connect response.
+        if connections[slot].credentials.isAdmitted || options.access.requiredSchemes.contains(.digest) { return .now }
+        if options.access.requiredSchemes.contains(.sasl) { return .afterLogin }
         turnAway(slot, "it has no identity of the scheme x509", &connections)
-        return false
+        return .never
     }
 
     // MARK: Auth packets
@@ -199,6 +205,7 @@ struct Authenticator: Sendable {
         guard grant(options.access.identities(.sasl, user), request.slot, &connections) else {
             return failLogin(request, tooManyIdentities, &connections)
         }
+        if connections[request.slot].isLoggingIn { return connections.holdLoginReply(to: request, token: token) }
         reply(to: request, token, &connections)
     }
 
@@ -266,6 +273,7 @@ struct Authenticator: Sendable {
         guard fit(old + new) else { return false }
         connections[credentials: slot].identities = old + new
         connections[credentials: slot].isAdmitted = options.access.admits(old + new)
+        if connections[slot].credentials.isAdmitted { connections.admitted(slot) }
         // Any password yields some digest identity, so digest authentication is audited as a login only for the super
         // user.
         if new.contains(where: { $0.scheme != Scheme.digest.rawValue }) {

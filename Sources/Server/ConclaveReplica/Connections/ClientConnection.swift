@@ -15,8 +15,10 @@ struct ClientConnection: Sendable {
     enum Phase: Sendable, Equatable {
         /// The connection is new. A connect request or a four-letter word must arrive before the deadline.
         case fresh(deadline: Instant)
-        /// The session is being created; nothing is read until it exists.
+        /// The session is being created, looked up or moved to this server. Nothing is read meanwhile.
         case creating(SessionID)
+        /// The client has its connect response, but gets the session only after a SASL login; see ``PendingLogin``.
+        case loggingIn(SessionID)
         case established(SessionID)
         /// The last bytes are being sent; whatever arrives is dropped.
         case closing
@@ -61,6 +63,8 @@ struct ClientConnection: Sendable {
 
     var isClosing: Bool { if case .closing = phase { true } else { false } }
 
+    var isLoggingIn: Bool { if case .loggingIn = phase { true } else { false } }
+
     /// While a mebibyte of replies waits for the client, no more of its requests are processed.
     @inline(__always) var hasRoomForReplies: Bool { output.count < 1 << 20 }
 
@@ -86,7 +90,7 @@ struct ClientConnection: Sendable {
 
     var session: SessionID? {
         switch phase {
-        case .established(let session), .creating(let session): session
+        case .established(let session), .creating(let session), .loggingIn(let session): session
         case .fresh, .closing: nil
         }
     }

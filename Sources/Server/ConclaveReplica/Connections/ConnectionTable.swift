@@ -24,6 +24,8 @@ struct ConnectionTable: Sendable {
     private var slotOfSession: [SessionID: Int] = [:]
     private var freeSlots: [Int] = []
     private var freshCount = 0
+    /// The required logins that are not complete yet, by slot.
+    private var logins: [Int: PendingLogin] = [:]
     private var pingsDue = Instant.distantFuture
     private var paused = RingBuffer<ConnectionID>()
     private var dirty: [(slot: Int, id: ConnectionID)] = []
@@ -100,15 +102,21 @@ struct ConnectionTable: Sendable {
     /// When to call ``takeLatePings()`` or ``closeSilent()``. The latter is due on whole seconds, so that the deadline
     /// does not move with every event.
     var nextDeadline: Instant {
-        freshCount > 0 ? min(pingsDue, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000)) : pingsDue
+        guard freshCount > 0 || !logins.isEmpty else { return pingsDue }
+        return min(pingsDue, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000))
     }
 
-    /// Closes the connections that have not sent a connect request in time.
+    /// Closes the connections that have not sent a connect request, or completed a required login, in time.
     mutating func closeSilent() {
+        if !logins.isEmpty { closeLateLogins() }
         guard freshCount > 0 else { return }
         for slot in slots.indices {
             if case .fresh(let deadline) = slots[slot].phase, deadline <= now { close(slot, .noSessionInTime) }
         }
+    }
+
+    private mutating func closeLateLogins() {
+        for slot in logins.filter({ $0.value.deadline <= now }).keys.sorted() { close(slot, .noLoginInTime) }
     }
 
     /// Frees the slot of a connection whose socket has closed.
@@ -134,7 +142,10 @@ struct ConnectionTable: Sendable {
         case .fresh: freshCount += 1
         case .creating: statistics.unanswered += 1
         case .established(let session): slotOfSession[session] = slot
-        case .closing: watches.removeAll(of: slots[slot].id.rawValue)
+        case .loggingIn: break
+        case .closing:
+            watches.removeAll(of: slots[slot].id.rawValue)
+            if !logins.isEmpty { logins[slot] = nil }
         }
     }
 
@@ -177,24 +188,61 @@ struct ConnectionTable: Sendable {
     /// Suspends the connection's requests until its session is established or refused.
     mutating func awaitSession(_ session: SessionID, timeoutMilliseconds: Int32, _ slot: Int) {
         enter(.creating(session), slot)
-        slots[slot].sessionTimeoutMilliseconds = timeoutMilliseconds
+        setTimeout(timeoutMilliseconds, slot)
     }
 
-    /// Sends the connect response, and closes the session's previous connection.
+    /// Sends the connect response, but leaves the session with its current connection.
+    mutating func awaitLogin(_ session: SessionID, timeoutMilliseconds: Int32, isReadOnly: Bool, _ slot: Int) {
+        enter(.loggingIn(session), slot)
+        setTimeout(timeoutMilliseconds, slot)
+        respond(with: session, isReadOnly: isReadOnly, slot)
+    }
+
+    /// Keeps the last reply of a successful login until the session is established on the connection.
+    mutating func holdLoginReply(to request: Request, token: [UInt8]?) {
+        let timeout = slots[request.slot].sessionTimeoutMilliseconds
+        logins[request.slot]?.reply = PendingLogin.Reply(request: request, token: token, timeoutMilliseconds: timeout)
+    }
+
+    /// Cancels the login deadline of a connection that has authenticated, unless it still has to get its session.
+    mutating func admitted(_ slot: Int) { if !slots[slot].isLoggingIn { logins[slot] = nil } }
+
+    /// Closes the session's previous connection, and sends the connect response or the login reply that was held.
     mutating func establish(_ session: SessionID, timeoutMilliseconds: Int32, isReadOnly: Bool, _ slot: Int) {
+        let held = logins.isEmpty ? nil : logins.removeValue(forKey: slot)?.reply
+        if let held, held.timeoutMilliseconds > timeoutMilliseconds {
+            return close(slot, .timeoutLowered(session, milliseconds: timeoutMilliseconds))
+        }
         close(session: session, .sessionMoved(session))
         enter(.established(session), slot)
-        slots[slot].sessionTimeoutMilliseconds = timeoutMilliseconds
-        let response = ConnectResponse(
-            timeoutMilliseconds: timeoutMilliseconds, session: session, password: SessionPassword.make(for: session),
-            readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil)
-        respond(response, slot)
+        setTimeout(timeoutMilliseconds, slot)
+        guard let held else { return respond(with: session, isReadOnly: isReadOnly, slot) }
+        reply(to: held.request, zxid: .zero) { $0.writeBuffer(held.token) }
     }
 
     /// Tells the client that its session is gone.
+    ///
+    /// If the session ended during the login, the client learns that from its next connect response. It would take an
+    /// error in the login reply to mean that its credentials are wrong, and stop for good.
     mutating func deny(_ session: SessionID, isReadOnly: Bool, _ slot: Int) {
-        respond(.sessionGone(readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil), slot)
+        if logins[slot]?.reply == nil {
+            respond(.sessionGone(readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil), slot)
+        }
         close(slot, .unknownSession(session))
+    }
+
+    /// Sets the session timeout, which also limits the time that a required login may take.
+    private mutating func setTimeout(_ milliseconds: Int32, _ slot: Int) {
+        slots[slot].sessionTimeoutMilliseconds = milliseconds
+        guard !slots[slot].credentials.isAdmitted else { return }
+        logins[slot] = PendingLogin(deadline: now.advanced(byMilliseconds: Int64(milliseconds)))
+    }
+
+    private mutating func respond(with session: SessionID, isReadOnly: Bool, _ slot: Int) {
+        let response = ConnectResponse(
+            timeoutMilliseconds: slots[slot].sessionTimeoutMilliseconds, session: session,
+            password: SessionPassword.make(for: session), readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil)
+        respond(response, slot)
     }
 
     private mutating func respond(_ response: ConnectResponse, _ slot: Int) {

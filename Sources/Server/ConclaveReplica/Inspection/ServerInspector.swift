@@ -72,7 +72,7 @@ package struct ServerInspector {
         return table.openSlots.map { slot in
             let connection = table[slot]
             return ConnectionReport(
-                id: connection.id, peer: connection.peer, session: connection.session,
+                id: connection.id, peer: connection.peer, session: connection.isLoggingIn ? nil : connection.session,
                 sessionTimeoutMilliseconds: connection.sessionTimeoutMilliseconds, established: connection.established,
                 outstanding: connection.order.outstanding, statistics: connection.statistics,
                 interest: connection.isReadingPaused ? 0 : 1, isEncrypted: connection.credentials.isEncrypted)

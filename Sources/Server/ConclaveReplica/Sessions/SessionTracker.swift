@@ -93,13 +93,62 @@ struct SessionTracker: Sendable {
         guard SessionPassword.matches(request.password, session: session) else {
             return connections.deny(session, isReadOnly: role == .readOnly, slot)
         }
+        takeOver(session, offering: offer(for: request), on: slot, &connections, &pipeline, &forwarder)
+    }
+
+    /// Handles a request to resume a session from a client that has yet to log in. The session is not affected.
+    /// - Returns: `true` if the server must sync with its leader, and then call ``answerBeforeLogin(on:_:_:)``.
+    func lookUp(
+        _ request: ConnectRequest, on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline
+    ) -> Bool {
+        let session = request.session
+        if !SessionPassword.matches(request.password, session: session) {
+            connections.deny(session, isReadOnly: role == .readOnly, slot)
+        } else if let timeout = local.timeoutMilliseconds(of: session) {
+            connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: role == .readOnly, slot)
+        } else if role == .readOnly {
+            connections.close(slot, .judgedElsewhere(session))
+        } else {
+            connections.awaitSession(session, timeoutMilliseconds: offer(for: request), slot)
+            if role.asksAboutSessions { return true }
+            answerBeforeLogin(on: slot, &connections, &pipeline)
+        }
+        return false
+    }
+
+    /// Tells a client that has yet to log in whether its global session exists. The server must be up to date.
+    func answerBeforeLogin(on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline) {
+        guard case .creating(let session) = connections[slot].phase else { return }
+        guard !pipeline.preparer.isClosing(session), let timeout = pipeline.timeoutMilliseconds(of: session) else {
+            return connections.deny(session, isReadOnly: false, slot)
+        }
+        connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: false, slot)
+    }
+
+    /// Moves a session to the connection that asked for it, if that connection has now logged in.
+    mutating func reattachAfterLogin(
+        on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline,
+        _ forwarder: inout RequestForwarder
+    ) {
+        guard case .loggingIn(let session) = connections[slot].phase, connections[slot].credentials.isAdmitted
+        else { return }
+        let told = connections[slot].sessionTimeoutMilliseconds
+        takeOver(session, offering: told, on: slot, &connections, &pipeline, &forwarder)
+    }
+
+    /// Restarts a session's timeout and moves the session to a connection, through the leader if necessary.
+    /// - Parameter offer: the timeout to assume if this server does not know the session.
+    private mutating func takeOver(
+        _ session: SessionID, offering offer: Int32, on slot: Int, _ connections: inout ConnectionTable,
+        _ pipeline: inout CommitPipeline, _ forwarder: inout RequestForwarder
+    ) {
         if let timeout = local.timeoutMilliseconds(of: session) {
             return attachLocal(session, timeout, slot, &connections)
         }
         // A read-only server must not declare an unknown session expired, because it may have missed the session's
         // creation as a global one.
         guard role != .readOnly else { return connections.close(slot, .judgedElsewhere(session)) }
-        let timeout = pipeline.timeoutMilliseconds(of: session) ?? offer(for: request)
+        let timeout = pipeline.timeoutMilliseconds(of: session) ?? offer
         connections.awaitSession(session, timeoutMilliseconds: timeout, slot)
         if local.isUpgrading(session) {
             // Wait for the upgrade instead of asking the leader, which may not know the session yet and would reject

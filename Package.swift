@@ -179,6 +179,9 @@ let package = Package(
         .executableTarget(
             name: "first-service", dependencies: ["Recipes"], path: "Benchmarks/FirstService", swiftSettings: strict),
         .executableTarget(
+            name: "embedded-replica", dependencies: ["RecipesEmbedded"], path: "Benchmarks/EmbeddedReplica",
+            swiftSettings: strict),
+        .executableTarget(
             name: "conclave-bench",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient",

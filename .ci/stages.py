@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parent.parent
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
-TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alerts,authority,console_*,cron*,earlier,elections,"
+TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")
 SHELL = ".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run"
@@ -119,6 +119,9 @@ STAGES = [
     Stage("leadership", "deep", "a faulty leader is replaced, and short stalls cause no election", [
         "Benchmarks/leadership hangs -n 3",
         "Benchmarks/leadership steady -s 60",
+    ], needs=["release"]),
+    Stage("alerts", "deep", "promtool tests every alert rule, and Prometheus discovers the pods in Kubernetes", [
+        f"{INTEROP} Tests/Interop/run --jobs 2 alerts-rules alerts-discovery",
     ], needs=["release"]),
     Stage("fresh-seeds", "deep", "simulations and generated inputs on seeds that no earlier run has tried", [
         *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),

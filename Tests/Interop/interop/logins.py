@@ -1,6 +1,7 @@
 """DIGEST-MD5, enforced authentication and the audit log: the same clients at both servers."""
 
 import pwd
+import socket
 
 from . import harness
 from .ensemble import Ensemble
@@ -31,6 +32,41 @@ def logins(make):
             with kazoo(server.port, sasl_options={"mechanism": "DIGEST-MD5", "username": "bob", "password": "secret"}) as client:
                 client.create("/kazoo", acl=CREATOR_ALL_ACL)
                 expect_equal(tuple(client.get_acls("/kazoo")[0][0].id), ("sasl", "bob"), "kazoo's node")
+    return check
+
+
+def resuming(kinds):
+    def check():
+        login = {"sasl_options": {"mechanism": "DIGEST-MD5", "username": "bob", "password": "secret"}}
+        with Ensemble(kinds, settings={**SASL_PROVIDER, "sessionRequireClientSASLAuth": "true"}) as ensemble:
+            for server in ensemble.servers.values():
+                use_login_file(server, secret_file(USERS))
+            expect_equal(ensemble.start(2, 3), 3, "the leader")
+            ensemble.launch(1)
+            ensemble.wait_serving(1, 2, 3)
+            own = secret_file(f'Client {{ {DIGEST_MODULE} username="bob" password="secret"; }};')
+            properties = {"java.security.auth.login.config": own, "zookeeper.fips-mode": "false"}
+            hosts = ",".join(server.hosts for server in ensemble.servers.values())
+            expect_equal(java_client(properties, "move", hosts, "/java").split(), ["resumed"] * 3 + ["expired"] * 3,
+                         "the session of Apache's client")
+            ours = [server for server in ensemble.servers.values() if server.kind != "apache"]
+            with kazoo(ensemble[3].port, **login) as owner:
+                owner.create("/kazoo", ephemeral=True)
+                (session, password), states = owner.client_id, []
+                owner.add_listener(states.append)
+                for server in ensemble.servers.values():
+                    states.clear()
+                    owner.set_hosts(server.hosts)
+                    owner._connection._socket.shutdown(socket.SHUT_RDWR)
+                    wait_until(lambda: "CONNECTED" in states, "kazoo has reconnected", PATIENCE)
+                    for other in ours:
+                        stranger = open_session(other.port, session=session, password=password)
+                        expect_equal(stranger.ping().error, -124, "the answer to a stranger")
+                        expect_equal(owner.set("/kazoo", b"").ephemeralOwner, session, "kazoo's session")
+                    expect_equal(states, ["SUSPENDED", "CONNECTED"], "kazoo's states")
+            for server in ours:
+                with kazoo(server.port, client_id=(session, password), **login) as client:
+                    expect(client.client_id[0] != session, "kazoo has resumed a closed session")
     return check
 
 
@@ -70,5 +106,7 @@ def check_audit():
 CHECKS = [
     ("sasl-clients", "our client, Apache's and kazoo log in at our server, and strangers are refused", logins(Ours)),
     ("sasl-apache", "our client logs in at Apache's server", logins(Apache)),
+    ("sasl-resume", "Apache's client and kazoo resume sessions on every server, and strangers disturb none", resuming("ccc")),
+    ("sasl-resume-mixed", "the same under a leader of Apache's", resuming("cca")),
     ("audit", "the same changes leave the same lines as in Apache's audit log", check_audit),
 ]

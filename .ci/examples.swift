@@ -40,13 +40,11 @@ let records = [1, 2, 3]
 @Sendable func serve(workerNumber: Int) async throws {}
 @Sendable func nightlyJob() async throws {}
 @Sendable func longWork() async throws {}
-@Sendable func stopBilling() async {}
 @Sendable func runBilling(term: FencingToken) async throws {}
 @Sendable func importNextFile(fencingToken: FencingToken) async throws {}
 @Sendable func move(fencingToken: FencingToken) async throws {}
 @Sendable func migrate(fencingToken: FencingToken) async throws {}
 @Sendable func writeReport() async throws {}
-@Sendable func isOutdated() async throws -> Bool { true }
 @Sendable func load() async throws -> String { "" }
 @Sendable func load(_ record: Int) async throws {}
 @Sendable func save(token: FencingToken) async throws {}

@@ -13,7 +13,8 @@ public import ConclaveCore
 ///   exactly once, even if connections are lost.
 /// - **Layout**: `<path>` holds the required count, and has a persistent child for each count-down. The node is written
 ///   once, when the latch opens.
-/// - **Session loss**: waiters throw; completed count-downs persist.
+/// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
+///   Completed count-downs persist.
 /// - **Cancellation** and deadlines end a wait; a count-down in flight has an unknown outcome.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's barrier; the name is Java's.

@@ -13,7 +13,8 @@ public import ConclaveCore
 /// - **Guarantee**: `pass` returns only after the gate was open at some moment. Waiters may miss a gate that opens only
 ///   briefly.
 /// - **Layout**: the node exists while the gate is closed, as in Curator's `DistributedBarrier` and kazoo's `Barrier`.
-/// - **Session loss**: waiters throw. The gate stays as it is, unless it was closed for the length of a session.
+/// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session. The
+///   gate stays as it is, unless it was closed for the length of a session.
 /// - **Cancellation** and deadlines end waiting; nothing is left behind. Whether a gate was closed or opened by a call
 ///   that was cancelled is unknown.
 /// - **Cost**: see `docs/RecipeCosts.md`.

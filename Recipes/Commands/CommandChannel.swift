@@ -25,8 +25,8 @@ import RecipeLayouts
 ///   and `path/online` is a ``Group`` of the running clients.
 /// - **Cancellation**: a client that is cancelled during a command leaves the command unacknowledged unless its handler
 ///   returns. A cancelled publication is withdrawn unless a client has acknowledged it.
-/// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`. On a new session the client resumes after
-///   the last command that it acknowledged.
+/// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`. With an `EnsembleClient`, the call instead
+///   resumes on the next session, after the last command that it acknowledged.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's queue recipe, but every client reads every item. Storing the last applied number with the
 ///   acknowledgement follows replicated state machines.

@@ -1,4 +1,18 @@
 /// The optional features of a ``SharedConfiguration``: history, a backup file and validation.
+///
+/// ```swift
+/// let kept = SharedConfiguration<Limits>(
+///     ensemble, at: "/config/limits",
+///     options: .init(
+///         historyLimit: 20, backupFile: "/var/lib/shop/limits.conf",
+///         validation: {
+///             if $0.rate < 0 { throw InvalidConfiguration("negative rate") }
+///         }))
+/// for revision in try await kept.history() {
+///     print(revision.version, revision.value)
+/// }
+/// try await kept.rollBack(to: 41)  // a new revision with the old value
+/// ```
 public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
     /// How many revisions are kept for rollback, including the current one. The maximum is 10,000, and the default of 0
     /// keeps no history.

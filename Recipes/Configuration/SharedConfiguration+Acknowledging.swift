@@ -18,6 +18,21 @@ import RecipeLayouts
 extension SharedConfiguration {
     /// Applies and acknowledges each new revision until the task is cancelled.
     ///
+    /// ```swift
+    /// // Every subscriber.
+    /// try await limits.follow(as: "host-7") { revision in
+    ///     try apply(revision.value)
+    /// }
+    ///
+    /// // The publisher.
+    /// let new = try await limits.publish(Limits(rate: 100))
+    /// let answers = try await limits.answers(
+    ///     to: new, from: 3, timeout: .seconds(30))
+    /// if answers.contains(where: { $0.refusal != nil }) {
+    ///     try await limits.rollBack(to: 41)
+    /// }
+    /// ```
+    ///
     /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The error's
     /// description is stored on the servers as the reason, so it should not contain secrets.
     ///

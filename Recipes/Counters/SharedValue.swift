@@ -16,6 +16,7 @@ public import ConclaveCore
 /// - **Layout**: the value is the node's data. `SharedValue<[UInt8]>` shares it with Curator's `SharedValue`,
 ///   `SharedValue<Int32>` with its `SharedCount` (4 bytes big-endian).
 /// - **Lost connections**: writes throw, reads are retried, and ``updates`` waits. **Session loss**: all calls throw.
+///   With an `EnsembleClient`, reads and ``updates`` instead continue on the next session.
 /// - **Cancellation**: a write under way has an unknown outcome.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 public struct SharedValue<Value: ConfigurationValue>: Sendable {

@@ -61,6 +61,16 @@ public final class LeadershipTerm: Sendable {
     /// Hands leadership over to one of the candidates, even if others are ahead of it. One transaction replaces the
     /// leader, so no other client leads in between.
     ///
+    /// ```swift
+    /// let term = try await billing.campaign()
+    /// let candidates = try await billing.candidates()
+    /// if let successor = candidates.first(where: { $0.identity == "host-9:8080" }) {
+    ///     await stopBilling()
+    ///     // Returns false if this process is still the leader.
+    ///     let isTaken = try await term.handOver(to: successor, within: .seconds(5))
+    /// }
+    /// ```
+    ///
     /// The candidate must use this library. Stop all work that only the leader may do before you call this. If the
     /// candidate does not take over, this client remains the leader. Terms keep increasing across a hand-over.
     ///

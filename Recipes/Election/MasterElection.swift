@@ -15,7 +15,7 @@ public import ConclaveCore
 ///   node's deletion.
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, a leader's term is lost. A lost connection alone ends
-///   neither.
+///   neither. With an `EnsembleClient`, candidates rejoin the election on the next session instead of throwing.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {

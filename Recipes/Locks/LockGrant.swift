@@ -4,8 +4,8 @@ public import ConclaveCore
 /// A current or past hold of a ``DistributedLock``, ``ReadWriteLock``, ``MultiLock`` or ``DistributedSemaphore``.
 ///
 /// A grant ends exactly once: by ``release()``, by loss, or when this object is deallocated, which releases it in the
-/// background. It is never held again afterwards. The page "What ends a hold" explains the causes of a loss, and when
-/// the client learns of them.
+/// background. It is never held again afterwards. The section "When a hold ends" of `docs/Safety.md` explains the
+/// causes of a loss, and when the client learns of them.
 public final class LockGrant: Sendable {
     /// How a lock is held.
     public enum Mode: Hashable, Sendable {

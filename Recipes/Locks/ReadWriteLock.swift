@@ -175,6 +175,15 @@ public struct ReadWriteLock: Sendable {
     /// Waits until all earlier readers have released, and turns an upgradable grant into a write lock with the same
     /// token.
     ///
+    /// ```swift
+    /// try await catalogue.withUpgradableReadLock { grant in
+    ///     guard try await isOutdated() else { return }
+    ///     // Waits until all earlier readers have released the lock.
+    ///     try await catalogue.upgrade(grant)
+    ///     try await save(token: grant.token)
+    /// }
+    /// ```
+    ///
     /// The grant remains a read lock during the wait, and after any error other than `holdLost`.
     ///
     /// - Parameters:

@@ -3,6 +3,17 @@ public import ConclaveCore
 
 /// A proof of a hold that other processes can verify for themselves, like Chubby's sequencer.
 ///
+/// ```swift
+/// let text = grant.sequencer.description  // send this along
+///
+/// // The receiver.
+/// guard let sequencer = Sequencer(text) else { return }
+/// let isHeld = try await sequencer.isValid(using: ensemble)
+/// let change = WriteOperation.setData("/orders/last", Array("4711".utf8))
+/// try await ensemble.session.transaction(
+///     sequencer.checks(using: ensemble) + [change])
+/// ```
+///
 /// A holder sends ``description`` along with its requests; the receiver asks the ensemble whether the hold lasts
 /// (``isValid(using:)``), or makes its own writes to the ensemble depend on it (``checks(using:)``). A receiver that
 /// only compares tokens needs no ensemble: see ``FenceGuard``.

@@ -19,9 +19,9 @@ import RecipeLayouts
 /// - **Order**: waiters get numbers in order of arrival, but a newcomer that finds a free number may take it first.
 /// - **No herd effect**: a number that becomes free wakes one waiter.
 /// - **Cancellation and deadline** end the wait and leave no node behind (S7).
-/// - **Session loss**: waiters throw, holders lose their hold, and the number becomes free. To keep ids generated with
-///   that number from repeating, wait until the clock has passed the previous holder's timestamps, or use
-///   ``WorkerSlot/token``.
+/// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
+///   Holders lose their hold, and the number becomes free. To keep ids generated with that number from repeating, wait
+///   until the clock has passed the previous holder's timestamps, or use ``WorkerSlot/token``.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {

@@ -20,7 +20,8 @@ import RecipeLayouts
 ///   `<path>/leases/_c_<uuid>-lease-<n>` a lease; all ephemeral, the identity as data. The limit's node holds four
 ///   bytes, big-endian, as Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
-/// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither.
+/// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither. With an
+///   `EnsembleClient`, waiters instead keep waiting on the next session.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: Curator's layout. Curator creates a lease and then waits, whereas this recipe waits and then takes its
 ///   leases in one transaction.

@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// The examples of the pages on groups, progress, commands and shares: what stands there stands here, and compiles.
+/// Examples of groups, progress boards, commands and shares, including those of the manual.
 enum GroupExamples {
     static func taking(part ensemble: EnsembleClient) async throws {
         let workers = Group(ensemble, at: "/groups/workers")

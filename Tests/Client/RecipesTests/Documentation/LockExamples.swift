@@ -4,7 +4,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// The examples of the pages on locks, semaphores, elections and once, as they stand there.
+/// Runs examples of locks, semaphores, elections and once, including those of the manual.
 @Suite("Examples: locks and elections", .onServer, .live)
 struct LockExamples {
     struct Store: Sendable {

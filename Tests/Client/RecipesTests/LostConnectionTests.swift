@@ -118,6 +118,20 @@ struct LostConnectionTests {
         }
     }
 
+    @Test("A lock is free once its client has closed, even if the connection broke at the release")
+    func closeAfterLostRelease() async throws {
+        try await Live.run { live in
+            let (client, relay) = try await Self.relayed(live)
+            defer { relay.stop() }
+            let next = DistributedLock(try await live.connect(), at: live.path)
+            let grant = try await DistributedLock(client, at: live.path).acquire()
+            relay.drop()
+            await grant.release()
+            await client.close()
+            try await #require(try await next.tryAcquire()).release()
+        }
+    }
+
     @Test("No server at all: the hold is lost by the client's own clock, and nobody is told twice")
     func noServer() async throws {
         try await Live.run { live in

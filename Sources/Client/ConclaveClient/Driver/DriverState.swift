@@ -28,6 +28,13 @@ struct DriverState {
         observers.sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// The time at which the client was closed, if the session was certain to be alive then.
+    var closedWhileAliveAt: Instant?
+    /// Whether a message from a server ended the session, such as the reply to the close request.
+    var wasEndedByServer = false
+    /// Whether any server has accepted a connection, with or without granting a session.
+    private(set) var hasOpenedConnection = false
+
     /// The current connection, or `nil` if none is open.
     private var connection: (any ClientConnection)?
     private var link: UInt32 = 0
@@ -66,6 +73,7 @@ struct DriverState {
     mutating func opened(_ link: UInt32, _ connection: any ClientConnection) {
         self.connection = connection
         self.link = link
+        hasOpenedConnection = true
         isBlocked = false
         unsent = nil
     }

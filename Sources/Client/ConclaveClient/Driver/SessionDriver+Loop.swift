@@ -16,7 +16,7 @@ extension SessionDriver {
         let now = runtime.turn
         state.withLock { state in
             state.machine.received(link, bytes, now: now)
-            collect(&state)
+            collect(&state, afterReceiving: true)
         }
         perform()
     }
@@ -52,7 +52,7 @@ extension SessionDriver {
     ///
     /// This must not resume a cancellable task, or it could deadlock. Resuming takes the task's lock, and the task's
     /// cancellation handlers take the driver's lock while holding the task's lock.
-    private func collect(_ state: inout DriverState) {
+    private func collect(_ state: inout DriverState, afterReceiving: Bool = false) {
         link.store(state.machine.currentLink, ordering: .releasing)
         state.machine.takeActions(into: &deferred.actions)
         for action in deferred.actions {
@@ -71,7 +71,8 @@ extension SessionDriver {
                 if let target = state.watches.removeValue(forKey: watcher) { deferred.endings.append((target, code)) }
             case .changed(let status):
                 switch status {
-                case .connecting, .over: break
+                case .connecting: break
+                case .over: state.wasEndedByServer = afterReceiving
                 case .suspended: deferred.outage = state.beginOutage() ?? deferred.outage
                 case .connected, .reconnected, .readOnly: state.endOutage()
                 }

@@ -26,6 +26,9 @@ package protocol ClientRuntime: AnyObject, Sendable {
     var usesLockShortcuts: Bool { get }
     /// Schedules `work` on the event loop. Work runs in the order of submission.
     func submit(_ work: @escaping @Sendable () -> Void)
+    /// Returns a new runtime with the same clock and network, on which an unconfirmed close can be repeated. The
+    /// default is `nil`, which leaves such a session to expire.
+    func runtimeForClosing() -> (any ClientRuntime)?
 
     // MARK: On the loop
 
@@ -60,6 +63,8 @@ package protocol ClientConnection: AnyObject, Sendable {
 
 extension ClientRuntime {
     package var usesLockShortcuts: Bool { true }
+
+    package func runtimeForClosing() -> (any ClientRuntime)? { nil }
 
     package var sessionNow: Instant { now }
 

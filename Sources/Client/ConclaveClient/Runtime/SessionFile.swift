@@ -14,6 +14,7 @@ package final class SessionFile: Sendable {
         var file: LockedFile?
         /// The id of the session that this client recorded most recently.
         var recorded = SessionID.none
+        var keepsRecord = false
         var ending: Task<Void, Never>?
     }
 
@@ -64,12 +65,15 @@ package final class SessionFile: Sendable {
         }
     }
 
+    /// Makes ``release()`` leave the record for the next client, because this client could not end its session.
+    func keepRecord() { state.withLock { $0.keepsRecord = true } }
+
     /// Empties and unlocks the file after the client's last session. If the client never had a session, the
     /// predecessor's record is kept for the next client. May be called repeatedly.
     package func release() {
         state.withLock { state -> Task<Void, Never>? in
             // A failure to empty the file is harmless, because the recorded session has already ended.
-            if state.recorded != .none { try? state.file?.replace(with: []) }
+            if state.recorded != .none, !state.keepsRecord { try? state.file?.replace(with: []) }
             state.file.take()?.close()
             return state.recorded == .none ? state.ending : nil
         }?.cancel()

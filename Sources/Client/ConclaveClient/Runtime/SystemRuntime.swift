@@ -39,6 +39,8 @@ package final class SystemRuntime: ClientRuntime {
     package var now: Instant { SystemClock.now() }
     package var wallTime: WallTime { SystemClock.wallTime() }
 
+    package func runtimeForClosing() -> (any ClientRuntime)? { sibling() }
+
     package func random() -> UInt64 {
         var random = SystemRandom()
         return random.next()

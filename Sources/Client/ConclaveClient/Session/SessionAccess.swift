@@ -17,10 +17,12 @@ package struct SessionAccess: Sendable {
     /// delays apply.
     ///
     /// This makes one attempt, which takes at most the connect timeout plus three seconds for closing.
-    package func end(_ ticket: SessionTicket) async {
+    ///
+    /// - Parameter runtime: a custom runtime, such as a simulator's.
+    package func end(_ ticket: SessionTicket, on runtime: (any ClientRuntime)? = nil) async {
         var options = options
         options.resume = ticket
         // Errors can be ignored, because the session has then either ended already or will time out.
-        try? await ZooKeeperClient.connect(to: servers, options: options).close()
+        try? await ZooKeeperClient.connect(to: servers, options: options, on: runtime ?? SystemRuntime()).close()
     }
 }

@@ -13,12 +13,17 @@ extension SessionDriver {
         await waitUntilDelivered()
     }
 
+    /// Whether the client was closed without a reply from a server, so that its session may still exist.
+    var isCloseUnconfirmed: Bool { state.withLock { $0.machine.end?.cause == .closed && !$0.wasEndedByServer } }
+
     /// Waits until the instruments have received all events. Call this only after the session has ended.
     func waitUntilDelivered() async { await dispatcher?.waitUntilDelivered() }
 
     func closeInBackground() {
         runtime.submit {
-            self.handle { $0.close(now: self.runtime.turn) }
+            let now = self.runtime.turn
+            self.state.withLock { if now < $0.machine.validUntil { $0.closedWhileAliveAt = now } }
+            self.handle { $0.close(now: now) }
             // Stop lock holders now, because another client may acquire their locks before the reply to the close
             // arrives.
             self.endHolds(.sessionOver(ZooKeeperError(.closed, message: "hold: the client is being closed")))

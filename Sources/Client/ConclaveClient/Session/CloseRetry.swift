@@ -1,0 +1,72 @@
+import ConclaveCore
+import ConclaveSession
+import ConclaveSystem
+import Synchronization
+
+/// Ends a session on the servers after its client was closed without a reply, for example during an election.
+/// Otherwise the session would keep its locks until it expires.
+///
+/// Each attempt resumes the session with a new driver and closes it again. The original driver has ended by then, so
+/// the program's calls and holds end without delay, and none of its queued requests is sent.
+final class CloseRetry: Sendable {
+    /// The time for all attempts together.
+    private static let timeLimit = Duration.seconds(2)
+    /// The time from the original close until the last attempt must have ended.
+    private static let totalTimeLimit = Duration.seconds(3)
+    /// The number of attempts. Within an attempt, the driver tries all servers with its usual backoff.
+    private static let attemptLimit = 3
+
+    /// Concurrent callers share this task, which also keeps their cancellation away from the attempts.
+    private let attempts = Mutex<Task<Bool, Never>?>(nil)
+
+    /// Tries to end the session of a driver that has been closed.
+    ///
+    /// - Returns: whether a server has confirmed that the session is over.
+    func endSession(of driver: SessionDriver, through access: SessionAccess) async -> Bool {
+        guard let closedAt = driver.state.withLock({ $0.closedWhileAliveAt }),
+            let runtime = driver.runtime.runtimeForClosing()
+        else { return false }
+        let deadline = min(runtime.now.advanced(by: Self.timeLimit), closedAt.advanced(by: Self.totalTimeLimit))
+        let ticket = driver.ticket
+        return await attempts.withLock { attempts in
+            if let attempts { return attempts }
+            let task = Task.detached(executorPreference: runtime.executor) {
+                await Self.end(ticket, through: access, startingOn: runtime, before: deadline)
+            }
+            attempts = task
+            return task
+        }.value
+    }
+
+    private static func end(
+        _ ticket: SessionTicket, through access: SessionAccess, startingOn first: any ClientRuntime,
+        before deadline: Instant
+    ) async -> Bool {
+        var options = access.options
+        options.resume = ticket
+        for runtime in sequence(first: first, next: { $0.runtimeForClosing() }).prefix(attemptLimit) {
+            // The options were valid before. If a TLS file has become unreadable since, the session must expire.
+            guard runtime.now < deadline,
+                let client = try? ZooKeeperClient(connectingTo: access.servers, options: options, on: runtime)
+            else { return false }
+            let driver = client.driver
+            let timer = Task.detached(executorPreference: runtime.executor) {
+                try await runtime.sleep(until: deadline)
+                abandon(driver)
+            }
+            defer { timer.cancel() }
+            // Servers accept connections even during an election. If none does, waiting only delays the shutdown.
+            driver.outage.observe { [weak driver] in
+                if let driver, !driver.state.withLock({ $0.hasOpenedConnection }) { abandon(driver) }
+            }
+            guard await client.isConnectedAgain() else { return client.state == .expired }
+            await driver.close()
+            if !driver.isCloseUnconfirmed { return true }
+        }
+        return false
+    }
+
+    private static func abandon(_ driver: SessionDriver) {
+        driver.runtime.submit { driver.handle { $0.abandon(reason: "no server has confirmed the close") } }
+    }
+}

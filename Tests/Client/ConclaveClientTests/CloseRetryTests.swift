@@ -1,0 +1,94 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import ConclaveWire
+import TestFixtures
+import TestLanes
+import Testing
+
+@Suite("Closing a client that loses its connection", .live)
+struct CloseRetryTests {
+    /// Accepts the next connection, which must resume the session and close it.
+    private func nextClose(at server: FakeServer) async throws -> (peer: FakePeer, xid: Int32) {
+        let (peer, request) = try await server.session()
+        #expect(request.session == FakeServer.session)
+        let (xid, body) = try await peer.request()
+        #expect(body == .closeSession)
+        return (peer, xid)
+    }
+
+    @Test("A client that is closed while it reconnects still ends its session, even in a cancelled task")
+    func whileReconnecting() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let (client, peer) = try await server.client()
+        peer.cut()
+        _ = try await server.connection().connectRequest()
+        let closing = Task { await client.close() }
+        closing.cancel()
+        // A server without a leader closes the connections that it accepts.
+        try await server.connection().cut()
+        let (next, xid) = try await nextClose(at: server)
+        #expect(client.state == .closed && !client.isHolding)
+        next.reply(xid)
+        await closing.value
+    }
+
+    @Test(
+        "A lost close is repeated three times, and the session file keeps a session that could not be ended",
+        arguments: [0, 2, 3])
+    func lostClose(lostRepeats: Int) async throws {
+        let (server, directory) = (try FakeServer(), try TemporaryDirectory(prefix: "conclave-test"))
+        defer { server.stop() }
+        defer { directory.remove() }
+        let path = directory.path + "/session"
+        var options = ZooKeeperClient.Options()
+        options.sessionFile = path
+        let client = try EnsembleClient(connectingTo: server.connectString, options: options)
+        _ = client.session
+        let peer = try await server.session().peer
+        try await client.ready()
+
+        async let one: Void = client.close()
+        async let two: Void = client.close()
+        #expect(try await peer.request().body == .closeSession)
+        peer.cut()
+        for _ in 0..<lostRepeats { try await nextClose(at: server).peer.cut() }
+        if lostRepeats < 3 {
+            let (next, xid) = try await nextClose(at: server)
+            next.reply(xid)
+        }
+        _ = await (one, two)
+
+        let left = try SessionFile(path, servers: server.connectString).predecessor?.session
+        #expect(left == (lostRepeats < 3 ? nil : FakeServer.session))
+    }
+
+    @Test("Closing gives up on a server that accepts connections but never serves")
+    func withoutQuorum() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let (client, peer) = try await server.client()
+        peer.cut()
+        try await client.untilDisconnected()
+        let time = await ContinuousClock().measure { await client.close() }
+        #expect(time > .seconds(1) && time < .seconds(15))
+    }
+
+    @Test("A client that never had a session closes without waiting")
+    func withoutSession() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let client = try EnsembleClient(connectingTo: server.connectString)
+        _ = client.session
+        _ = try await server.connection().connectRequest()
+        #expect(await ContinuousClock().measure { await client.close() } < .milliseconds(1_900))
+    }
+
+    @Test("A client whose servers have all stopped closes without waiting")
+    func withoutServers() async throws {
+        let client = try await withServer { try await ZooKeeperClient.connect(to: $0.connectString) }
+        #expect(await ContinuousClock().measure { await client.close() } < .milliseconds(1_900))
+    }
+}

@@ -60,27 +60,39 @@ package struct RecipeClient: SimulatedClient {
     /// How often it has come to hold something.
     package var grants: Int { program.journal.holds.count }
 
+    /// The holds of an embedded client end at its death, because its successor may end the session from then on. The
+    /// holds of any other client are judged until the end of their window.
+    package func journal(killedAt time: Int64) -> RecipeJournal {
+        var journal = program.journal
+        guard program.scenario.isEmbedded else { return journal }
+        for hold in journal.holds.indices {
+            guard let last = journal.holds[hold].beliefs.indices.last else { continue }
+            journal.holds[hold].beliefs[last].until = min(journal.holds[hold].beliefs[last].until, time)
+        }
+        return journal
+    }
+
     package var nextDeadline: Instant { program.nextDeadline }
     package mutating func tick(world: inout World) { program.enter(&world) { program.tick() } }
 
     package mutating func dialled(_ link: Link, world: inout World) {
-        program.enter(&world) { program.runtime.dialled(link) }
+        program.enter(&world) { program.forEachRuntime { $0.dialled(link) } }
     }
 
     package mutating func dialFailed(_ link: Link, world: inout World) { closed(link, world: &world) }
 
     package mutating func closed(_ link: Link, world: inout World) {
-        program.enter(&world) { program.runtime.closed(link) }
+        program.enter(&world) { program.forEachRuntime { $0.closed(link) } }
     }
 
     package mutating func drained(_ link: Link, world: inout World) {
-        program.enter(&world) { program.runtime.drained(link) }
+        program.enter(&world) { program.forEachRuntime { $0.drained(link) } }
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
         // A span cannot be kept by what runs meanwhile.
         let bytes = bytes.withUnsafeBufferPointer { Array($0) }
-        program.enter(&world) { program.runtime.received(bytes, on: link) }
+        program.enter(&world) { program.forEachRuntime { $0.received(bytes, on: link) } }
     }
 
     package mutating func finish(world: inout World) { program.enter(&world) { program.finish() } }

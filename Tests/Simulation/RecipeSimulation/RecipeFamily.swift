@@ -60,6 +60,9 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         .delayedLock,
     ]
 
+    /// The recipes that `simulate --embedded` chooses from by default. It runs the election through `Singleton`.
+    package static let ofReplicas: [RecipeFamily] = [.lock, .delayedLock, .readWrite, .election, .semaphore, .counter]
+
     /// Those who wait stand in a queue of sequential nodes, in which each is waited for by the next one only.
     var queues: Bool {
         switch self {

@@ -38,6 +38,22 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
         return RecipeSweep(profile, servers: servers, clients: clients) { shortened(options($0), to: 2_500) }
     }
 
+    /// Replicas of a service, each of which is one server and one client that fail together.
+    ///
+    /// - Parameter options: the options of a seed, before servers and clients are paired.
+    package static func embedded(
+        _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.ofReplicas,
+        options: @escaping @Sendable (UInt64) -> SimulationOptions = SimulationOptions.drawn
+    ) -> RecipeSweep {
+        var servers = ReplicaServer.Setup()
+        servers.beginsWithAllVoters = true
+        return RecipeSweep(profile, servers: servers, clients: .init(families: families)) { seed in
+            var options = shortened(options(seed))
+            options.embed()
+            return options
+        }
+    }
+
     /// Returns this sweep with the shortcuts of locks switched off, or on if `arePlain` is `false`.
     package func withPlainLocks(_ arePlain: Bool = true) -> RecipeSweep {
         var clients = clientSetup

@@ -6,6 +6,8 @@ import Recipes
 package struct Scenario: Sendable {
     package var places: [Place] = []
     let clients: Int
+    /// Whether each client shares a replica with a server.
+    let isEmbedded: Bool
     /// How many things a client does at a time.
     package var actors: Int
     package var restMilliseconds: Int64
@@ -55,7 +57,7 @@ package struct Scenario: Sendable {
             let limit = 1 + random.index(below: 4)
             places.append(Place(family: family, name: "\(family.rawValue)\(number)", limit: limit))
         }
-        clients = options.clients
+        (clients, isEmbedded) = (options.clients, options.isEmbedded)
         actors = Int(random.between(1...3))
         restMilliseconds = random.magnitude(1...500)
         holdMilliseconds = random.magnitude(2...1_000)
@@ -65,7 +67,7 @@ package struct Scenario: Sendable {
         usesPerMille = random.between(100...900)
         sessionMilliseconds = random.magnitude(1_000...60_000)
         handsOverPerMille = random.chance(perMille: 500) ? 0 : random.between(50...700)
-        isLasting = random.chance(perMille: 400)
+        isLasting = random.chance(perMille: 400) || options.isEmbedded
         closesPerMille = isLasting || random.chance(perMille: 500) ? 0 : random.between(20...500)
     }
 

@@ -16,6 +16,8 @@ struct SimulateArguments {
     var recipes: [RecipeFamily]?
     /// They live like services.
     var isServices = false
+    /// Each server shares a process with one client.
+    var isEmbedded = false
     /// An operator handles disks and lists.
     var hasOperator = false
     /// The name of the bug; which bugs there are depends on the clients.
@@ -64,6 +66,8 @@ struct SimulateArguments {
         }
         if let names = given.text(SimulateOption.recipes) { recipes = try Self.families(names) }
         if isServices, recipes == nil { recipes = RecipeFamily.mixed }
+        isEmbedded = given.has(SimulateOption.embedded)
+        if isEmbedded, recipes == nil { recipes = RecipeFamily.ofReplicas }
         hasRefusals = given.has(SimulateOption.refusals)
         if hasRefusals, recipes == nil { recipes = RecipeBug.countsRefusals.families }
         hasPlainLocks = given.has(SimulateOption.plainLocks)
@@ -106,6 +110,14 @@ struct SimulateArguments {
         {
             throw UsageError("the profiles physics and slow-disks choose their servers and clients themselves")
         }
+        let notEmbedded = [
+            "--services", "--limits", "--refusals", "--resize", "--damage", "--specification", "--planted",
+            "--observers",
+        ]
+        if isEmbedded, let other = options.first(where: notEmbedded.contains) {
+            throw UsageError("--embedded does not go with \(other)")
+        }
+        if isEmbedded, servers ?? 3 < 3 { throw UsageError("--embedded needs at least three servers") }
         if resizes, servers != nil || observers != nil { throw UsageError("--resize chooses the servers itself") }
         if checksSpecification, resizes || damagesDisks {
             throw UsageError("the specification knows neither changes of the ensemble nor damaged disks")
@@ -183,6 +195,7 @@ struct SimulateArguments {
         let possible = recipes.filter { bug?.families.contains($0) ?? true }
         let families = possible.isEmpty ? recipes : possible
         let options = options(profile)
+        if isEmbedded { return .embedded(profile, families: families, options: options) }
         if isServices { return .services(profile, families: families, planted: bug, options: options) }
         var (servers, clients) = (checked(.init()), RecipeClient.Setup(families: families, planted: bug))
         if hasRefusals || bug == .countsRefusals { (servers.refusesWrites, clients.hasRefusals) = (true, true) }
@@ -234,6 +247,7 @@ struct SimulateArguments {
         if let observers { command += " --observers \(observers)" }
         if let recipes { command += " --recipes \(Self.names(recipes))" }
         if isServices { command += " --services" }
+        if isEmbedded { command += " --embedded" }
         if hasRefusals { command += " --refusals" }
         if hasPlainLocks { command += " --plain-locks" }
         if resizes { command += " --resize" }

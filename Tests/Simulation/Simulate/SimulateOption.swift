@@ -28,6 +28,9 @@ enum SimulateOption {
         "--services", repeats: true,
         help: "clients use recipes as services do: on nested paths, in scopes, with many tasks, at the end of the "
             + "sequence numbers; servers differ in their ticks and limits for sessions")
+    static let embedded = OptionSpecification(
+        "--embedded", repeats: true,
+        help: "each server shares a process with a client that uses recipes, and up to two volumes are lost")
     static let limits = OptionSpecification(
         "--limits", repeats: true,
         help: "servers accept only a few thousand bytes, some fewer than others, and clients try those limits; "
@@ -67,7 +70,7 @@ enum SimulateOption {
         usage: "[OPTIONS]",
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
-            plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
+            embedded, plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
         ])
 
     static var help: String {

@@ -22,6 +22,8 @@ package struct ReplicaServer: SimulatedServer {
         package var checksSpecification = false
         /// Servers refuse open ACLs without asking the leader, and every second server also throttles requests.
         package var refusesWrites = false
+        /// Empty servers begin a history only after they have heard every voter.
+        package var beginsWithAllVoters = false
         /// How often empty containers are removed, instead of what the seed says.
         package var containerMilliseconds: Int64?
         /// What a server has that starts for the first time.
@@ -122,7 +124,7 @@ package struct ReplicaServer: SimulatedServer {
             logDirectory: "/data",
             options: cluster.storage(id, seed: seed))
         do throws(StorageError) {
-            try start(&store, seed: seed, &world)
+            try start(&store, setup, seed: seed, &world)
         } catch {
             lostDisk = store.disk.disk
             stop(error, lostDisk, &world)
@@ -136,7 +138,7 @@ package struct ReplicaServer: SimulatedServer {
     }
 
     private mutating func start(
-        _ store: inout Store<PlantedDisk>, seed: UInt64, _ world: inout World
+        _ store: inout Store<PlantedDisk>, _ setup: Setup, seed: UInt64, _ world: inout World
     ) throws(StorageError) {
         let ensemble = cluster.ensemble(id, planted)
         var treeOptions = TreeOptions()
@@ -172,6 +174,7 @@ package struct ReplicaServer: SimulatedServer {
                     hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) }, now: world.now)
             }
         if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
+        if setup.beginsWithAllVoters { replica.beginOnlyWithAllVoters() }
         replica.assess(found)
         performer = StoragePerformer(store, for: replica)
         companion = performer?.forBackgroundJobs(on: PlantedDisk(SimulatedDisk(), planted: nil))

@@ -33,6 +33,7 @@ struct ProcessState: Sendable {
     var random = SeededRandom(seed: 0)
     /// Bit n for the port with number n.
     var listening: UInt8 = 0
+    var sessionFile: [UInt8] = []
     var stopReason: StopReason?
     /// How often it is to be killed again soon after its start.
     var crashesToCome = 0

@@ -69,12 +69,16 @@ package protocol SimulatedClient: SimulatedProcess {
     var unfinished: String { get }
 
     var journal: Journal { get }
+    /// Returns the final journal of a client that is killed at this true time.
+    func journal(killedAt time: Int64) -> Journal
     /// Judges what all clients did, at the end of a run in which nothing else was broken.
     static func judge(_ testimony: Testimony<Self>) -> Verdict
 }
 
 extension SimulatedClient {
     package var unfinished: String { "waits for answers" }
+
+    package func journal(killedAt time: Int64) -> Journal { journal }
 
     package static func judge(_ testimony: Testimony<Self>) -> Verdict { Verdict() }
 }

@@ -10,6 +10,7 @@ extension Simulation {
         case .pauseClient: targets = [options.servers + Int(fault.choice % UInt64(max(1, options.clients)))]
         default: break
         }
+        targets += targets.compactMap(companion)
         targets = targets.filter { $0 < world.processes.count && world.processes[$0].isUp }
         for process in targets {
             world.processes[process].pausedUntil = max(world.processes[process].pausedUntil, until)
@@ -47,9 +48,16 @@ extension Simulation {
             }
             // Those of one blow come back one after another.
             let restart = until + (targets.count > 1 ? world.networkRandom.below(300_000_000) : 0)
-            end(process, powerLoss: losesPower, survival: survival, restartAt: restart)
+            kill(process, powerLoss: losesPower, survival: survival, restartAt: restart)
         }
         return true
+    }
+
+    /// Ends a process from outside, together with the other half of its replica if it is embedded.
+    mutating func kill(_ process: Int, powerLoss: Bool, survival: Survival, restartAt: Int64?) {
+        end(process, powerLoss: powerLoss, survival: survival, restartAt: restartAt)
+        guard let companion = companion(of: process) else { return }
+        end(companion, powerLoss: powerLoss, survival: survival, restartAt: nil)
     }
 
     mutating func hurtDisk(_ fault: PlannedFault, _ target: Int, _ until: Int64) -> Bool {

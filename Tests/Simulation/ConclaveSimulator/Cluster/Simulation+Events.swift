@@ -31,11 +31,11 @@ extension Simulation {
             attend(index)
         case .fault: begin(fault: index)
         case .faultEnds: end(fault: index)
-        case .restart: start(index)
+        case .restart: if options.isEmbedded { startReplica(of: index) } else { start(index) }
         case .crash:
             guard event.stamp == world.processes[index].incarnation, phase == .safety else { return }
             let restart = world.time + world.networkRandom.below(100_000_000)
-            end(index, powerLoss: false, survival: .processOnly, restartAt: restart)
+            kill(index, powerLoss: false, survival: .processOnly, restartAt: restart)
         case .phase: advancePhase()
         }
     }

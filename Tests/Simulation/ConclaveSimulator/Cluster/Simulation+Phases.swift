@@ -18,6 +18,8 @@ extension Simulation {
                     clients[process - options.servers]?.finish(world: &world)
                     attend(process)
                 }
+            } else if needsOperator {
+                endWithoutQuorum()
             } else if world.time >= phaseDeadline {
                 world.fail(Violation("a healed cluster serves again", whatIsMissing, time: world.time))
             }
@@ -124,7 +126,7 @@ extension Simulation {
             return world.fail(Violation(broken.rule, broken.detail, time: world.time))
         }
         let verdict = Client.judge(testimony)
-        tallies = verdict.tallies
+        tallies.merge(verdict.tallies, uniquingKeysWith: +)
         if let broken = verdict.broken { world.fail(Violation(broken.rule, broken.detail, time: world.time)) }
     }
 
@@ -149,7 +151,7 @@ extension Simulation {
         report.tallies = tallies
         if options.physics != nil { report.tallies["failovers"] = world.stability.failovers }
         if options.resizes { report.tallies["changes of the ensemble"] = world.view.resizings }
-        if options.damagesDisks {
+        if options.damagesDisks || options.isEmbedded {
             report.tallies["servers healed by a leader"] = world.view.healings.byLeader
             report.tallies["logs mended"] = world.view.healings.byEntries
         }

@@ -141,12 +141,13 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
             world.judge.ended(server: process)
             world.tap(.crashed)
         } else if let client = clients[process - options.servers] {
-            buried.append(.init(record: client.record, journal: client.journal, isAlive: false))
+            buried.append(.init(record: client.record, journal: client.journal(killedAt: world.time), isAlive: false))
             buriedWrites += client.answeredWrites
             clients[process - options.servers] = nil
             world.judge.ended(client: process)
         }
         if powerLoss {
+            world.processes[process].sessionFile = []
             world.processes[process].clock.restart(at: world.time, showing: world.networkRandom.below(1 << 50))
         }
         if let restartAt { world.queue.plan(.restart, process, stamp: 0, at: restartAt) }

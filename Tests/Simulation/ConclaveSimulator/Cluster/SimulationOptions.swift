@@ -11,6 +11,8 @@ package struct SimulationOptions: Sendable, Equatable {
     package private(set) var resizes = false
     /// Disks are damaged and replaced, besides the faults of the profile.
     package var damagesDisks = false
+    /// Server n and client n are one replica of a service, and share its crashes, pauses and partitions.
+    package private(set) var isEmbedded = false
     /// How long faults are allowed.
     package var safetyMilliseconds: Int64 = 10_000
     /// How soon after the last fault there must be a leader whom all follow, and an answered write for each client.
@@ -35,6 +37,12 @@ package struct SimulationOptions: Sendable, Equatable {
 
     /// Two clients do: these runs are about the servers.
     package mutating func resize() { (resizes, servers, observers, clients) = (true, 5, 0, 2) }
+
+    /// Pairs each voter with one client, and removes the observers.
+    package mutating func embed() {
+        servers -= observers
+        (isEmbedded, observers, clients) = (true, 0, servers)
+    }
 
     /// Draws sizes and speeds from the seed.
     package static func drawn(seed: UInt64) -> SimulationOptions {

@@ -39,7 +39,7 @@ package struct World: Sendable {
         let count = options.servers + options.clients
         var random = SeededRandom(seed: options.seed)
         networkRandom = random.branch()
-        reach = Reachability(count: count)
+        reach = Reachability(count: options.isEmbedded ? options.servers : count)
         let voters = options.resizes ? 1 : options.servers - options.observers
         judge = Judge(servers: options.servers, voters: 1 << UInt64(voters) - 1)
         processes = (0..<count).map { _ in
@@ -75,6 +75,12 @@ package struct World: Sendable {
     package var random: SeededRandom {
         get { processes[current].random }
         _modify { yield &processes[current].random }
+    }
+
+    /// The content of an embedded client's session file. It survives a crash, but not a power loss or a lost volume.
+    package var sessionFile: [UInt8] {
+        get { processes[current].sessionFile }
+        set { processes[current].sessionFile = newValue }
     }
 
     /// The true time at which the clock of the process will show a moment, as it goes now: for judges, not for processes.

@@ -76,6 +76,28 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: (faults + damage.faults).sorted { $0.atMilliseconds < $1.atMilliseconds })
     }
 
+    /// Adds the loss of `seed % 3` volumes. In half of these plans, another server is away when the empty ones return.
+    func withLostVolumes(seed: UInt64, safetyMilliseconds: Int64) -> FaultPlan {
+        var random = SeededRandom(seed: seed ^ 0x766F_6C75_6D65_7321)
+        let (count, first) = (Int(seed % 3), random.index(below: 60))
+        let start = random.between(safetyMilliseconds / 5...safetyMilliseconds / 2)
+        var faults = faults
+        for server in first..<first + count {
+            faults.append(
+                PlannedFault(
+                    .emptyDisk, atMilliseconds: start + random.magnitude(1...1_500),
+                    lastsMilliseconds: random.magnitude(5...800), target: .server(server), choice: 0))
+        }
+        if count > 0, random.chance(perMille: 500) {
+            let kinds: [FaultKind] = [.kill, .pause, .isolate]
+            faults.append(
+                PlannedFault(
+                    kinds[random.index(below: kinds.count)], atMilliseconds: start,
+                    lastsMilliseconds: random.between(1_000...3_000), target: .server(first + count), choice: 0))
+        }
+        return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds })
+    }
+
     /// One leader after the other is cut off or paused for long enough to be replaced, and its clock goes at another rate before.
     private static func leaders(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []

@@ -34,6 +34,7 @@ package struct NetworkProfile: Sendable, Equatable {
 
 /// Who can reach whom, and how slowly, besides the profile: what faults change.
 struct Reachability: Sendable {
+    /// The number of machines. Process n runs on machine n modulo this number.
     let count: Int
     /// How many faults cut the way from one process to another.
     private var cuts: [UInt16]
@@ -48,16 +49,21 @@ struct Reachability: Sendable {
     }
 
     @inline(__always)
-    func isCut(_ from: Int, _ to: Int) -> Bool { cuts[from * count + to] != 0 }
+    func isCut(_ from: Int, _ to: Int) -> Bool { cuts[path(from, to)] != 0 }
 
     @inline(__always)
-    func extraDelay(_ from: Int, _ to: Int) -> Int64 { delays[from * count + to] + storm }
+    func extraDelay(_ from: Int, _ to: Int) -> Int64 { delays[path(from, to)] + storm }
 
-    mutating func cut(_ from: Int, _ to: Int) { cuts[from * count + to] += 1 }
+    mutating func cut(_ from: Int, _ to: Int) { if !isLoopback(from, to) { cuts[path(from, to)] += 1 } }
 
-    mutating func mend(_ from: Int, _ to: Int) { if isCut(from, to) { cuts[from * count + to] -= 1 } }
+    mutating func mend(_ from: Int, _ to: Int) { if isCut(from, to) { cuts[path(from, to)] -= 1 } }
 
-    mutating func slow(_ from: Int, _ to: Int, by nanoseconds: Int64) { delays[from * count + to] += nanoseconds }
+    mutating func slow(_ from: Int, _ to: Int, by nanoseconds: Int64) { delays[path(from, to)] += nanoseconds }
 
     mutating func mendAll() { self = Reachability(count: count) }
+
+    private func isLoopback(_ from: Int, _ to: Int) -> Bool { from % count == to % count }
+
+    @inline(__always)
+    private func path(_ from: Int, _ to: Int) -> Int { from % count * count + to % count }
 }

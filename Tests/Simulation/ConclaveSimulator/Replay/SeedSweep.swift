@@ -19,6 +19,9 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
     package func plan(seed: UInt64) -> FaultPlan {
         let options = options(seed)
         let plan = FaultPlan.drawn(seed: seed, profile: profile, safetyMilliseconds: options.safetyMilliseconds)
+        if options.isEmbedded {
+            return plan.withLostVolumes(seed: seed, safetyMilliseconds: options.safetyMilliseconds)
+        }
         return options.damagesDisks ? plan.withDamage(seed: seed, safetyMilliseconds: options.safetyMilliseconds) : plan
     }
 

@@ -81,6 +81,16 @@ extension Play {
         }
     }
 
+    /// Runs a singleton until its service has completed one term. A lost term makes the singleton campaign again.
+    func runSingleton(_ place: Scenario.Place) async {
+        _ = await judged {
+            try await Singleton(sessions, at: place.path, restarts: RestartPolicy(attempts: 1)).run { term in
+                program.journal.count("terms of singletons")
+                await keep(term.hold, place) { _ in }
+            }
+        }
+    }
+
     private func handOver(_ term: LeadershipTerm, in election: MasterElection) async {
         guard let others = try? await election.candidates().filter({ $0.path != term.path }), !others.isEmpty else {
             return

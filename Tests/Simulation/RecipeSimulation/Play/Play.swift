@@ -148,6 +148,7 @@ struct Play: Sendable {
         // Members and monitors go on by themselves.
         case .heartbeats: break
         case .lock, .delayedLock, .firstCome, .readWrite, .semaphore, .multiLock: await lock(place)
+        case .election where scenario.isEmbedded: await runSingleton(place)
         case .election: await lead(place)
         case .workerSlots: await takeNumber(place)
         case .group: await join(place)

@@ -22,6 +22,7 @@ final class Program: @unchecked Sendable {
     private let servers: Int
     /// Of the present session.
     private(set) var runtime: SimulatedRuntime
+    private let replica: SimulatedReplica?
     var journal: RecipeJournal
     var decisionWaits: [DecisionWait] = []
 
@@ -52,6 +53,7 @@ final class Program: @unchecked Sendable {
         self.servers = servers
         journal = RecipeJournal(process: number, scenario: scenario)
         runtime = SimulatedRuntime(process, continuing: WireWitness(), planted: planted)
+        replica = scenario.isEmbedded ? SimulatedReplica(process, localServer: number - servers) : nil
     }
 
     // MARK: From the simulation
@@ -61,6 +63,7 @@ final class Program: @unchecked Sendable {
         journal.connected.advance(to: world.now, committed: world.view.lastCommitted)
         process.enter(&world, event) {
             journal.connected.since = runtime.witness.connection == nil ? nil : process.now
+            if let replica, let client = ensemble?.latest { replica.record(client) }
             believe()
             checkWaits()
         }
@@ -70,15 +73,25 @@ final class Program: @unchecked Sendable {
 
     func tick() {
         process.tick()
-        runtime.tick()
+        forEachRuntime { $0.tick() }
     }
 
-    var nextDeadline: Instant { min(process.nextDeadline, runtime.nextDeadline) }
+    /// Passes an event to the session's runtime and to those that end other sessions. Each ignores the others' links.
+    func forEachRuntime(_ event: (SimulatedRuntime) -> Void) {
+        event(runtime)
+        replica?.closingRuntimes.forEach(event)
+    }
+
+    var nextDeadline: Instant {
+        var deadline = process.nextDeadline
+        forEachRuntime { deadline = min(deadline, $0.nextDeadline) }
+        return deadline
+    }
 
     func die() {
         process.die { [self] in
             main?.cancel()
-            runtime.abandon()
+            forEachRuntime { $0.abandon() }
         }
         // Their instruments and runtimes refer to this program.
         (client, ensemble) = (nil, nil)
@@ -147,6 +160,9 @@ final class Program: @unchecked Sendable {
 
     /// The same with one client for all sessions.
     private func live(with hosts: String, _ options: ZooKeeperClient.Options) async {
+        if replica?.endPredecessor(through: SessionAccess(servers: hosts, options: options)) == true {
+            journal.count("restarts with a session file")
+        }
         do {
             let ensemble = try EnsembleClient(connectingTo: hosts, options: options) { [self] in nextRuntime() }
             self.ensemble = ensemble
@@ -163,6 +179,7 @@ final class Program: @unchecked Sendable {
         believe()
         if scenario.isLasting, journal.session != .none { journal.replacedSessions += 1 }
         runtime = SimulatedRuntime(process, continuing: runtime.witness.continued, planted: planted)
+        runtime.replica = replica
         runtime.usesLockShortcuts = !scenario.hasPlainLocks
         (believedUntil, isReleased, journal.lastLook) = (.start, false, nil)
         return runtime
@@ -293,6 +310,10 @@ final class Program: @unchecked Sendable {
     {
         // Whatever the new hold excludes must have been told by now (S9).
         noteEndings()
+        if let replica {
+            journal.count(
+                runtime.host == replica.localServer ? "grants by the local server" : "grants by another server")
+        }
         let number = journal.holds.count
         process.tell { world in
             world.note("holds \(holding.nodes), token \(holding.token)")

@@ -17,10 +17,13 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
 
     let process: ClientProcess
     var usesLockShortcuts = true
+    /// The replica that this runtime belongs to, if the client is embedded.
+    weak var replica: SimulatedReplica?
     private(set) var witness: WireWitness
     /// The session, once it has begun and until it is over.
     private(set) var driver: SessionDriver?
-    private var host = 0
+    /// The server of the latest connection attempt.
+    private(set) var host = 0
     private var line: Line?
     private var checks = ServerChecks()
     private var wakesAt = Instant.distantFuture
@@ -98,6 +101,8 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     func sleep(until moment: Instant) async throws(CancellationError) { try await process.sleep(until: moment) }
 
     func submit(_ work: @escaping @Sendable () -> Void) { process.submit(work) }
+
+    func runtimeForClosing() -> (any ClientRuntime)? { replica?.makeClosingRuntime() }
 
     func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
         self.driver = driver

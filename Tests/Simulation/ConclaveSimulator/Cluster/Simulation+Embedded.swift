@@ -1,0 +1,48 @@
+/// The rules for runs in which each server shares a replica with one client; see ``SimulationOptions/isEmbedded``.
+extension Simulation {
+    /// How long a run goes on without faults after the quorum's data were lost, to show that no second history begins.
+    private static var quorumLossNanoseconds: Int64 { 6_000_000_000 }
+
+    /// Returns the client of a server's replica or the server of a client's replica, or `nil` if they are separate.
+    func companion(of process: Int) -> Int? {
+        options.isEmbedded ? (process + options.servers) % world.processes.count : nil
+    }
+
+    /// Starts a replica's client and server together, unless the server is running.
+    mutating func startReplica(of process: Int) {
+        let server = process % options.servers
+        let client = options.servers + server
+        guard !world.processes[server].isUp else { return }
+        // A disk failure stops only the server. Its client goes on until the whole replica is restarted here.
+        end(client, powerLoss: false, survival: .processOnly, restartAt: nil)
+        if phase != .safety { writesBeforeHealing[server] = 0 }
+        start(client)
+        start(server)
+    }
+
+    /// Kills a replica and replaces its volume with an empty one.
+    ///
+    /// - Returns: `false`, without any effect, while a member has not yet joined the ensemble for the first time.
+    mutating func loseVolume(of server: Int, restartAt: Int64) -> Bool {
+        guard world.view.servers.allSatisfy({ $0.currentEpoch > 0 || $0.isDamaged }) else { return false }
+        kill(server, powerLoss: false, survival: .everything, restartAt: restartAt)
+        disks[server] = SimulatedDisk()
+        world.processes[options.servers + server].sessionFile = []
+        world.judge.damaged(server: server)
+        tallies["volumes lost", default: 0] += 1
+        return true
+    }
+
+    /// Whether the servers are right not to serve, because those that still have their data are not a majority.
+    var needsOperator: Bool {
+        options.isEmbedded && world.time - healingBegan >= Self.quorumLossNanoseconds
+            && world.view.servers.count(where: \.isDamaged) * 2 >= options.servers
+    }
+
+    /// Ends a run whose clients cannot finish. They are killed, so the judges check all that they have done so far.
+    mutating func endWithoutQuorum() {
+        for server in isServer { kill(server, powerLoss: false, survival: .processOnly, restartAt: nil) }
+        tallies["runs that need an operator"] = 1
+        phase = .done
+    }
+}

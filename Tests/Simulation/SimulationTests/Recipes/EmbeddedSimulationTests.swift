@@ -1,0 +1,114 @@
+import ClusterSimulation
+import ConclaveCore
+import TestLanes
+import Testing
+
+@testable import ConclaveSimulator
+@testable import RecipeSimulation
+
+/// Replicas that consist of a server and a client. `simulate --embedded` runs any number of seeds.
+@Suite(.aside) struct EmbeddedSimulationTests {
+    /// Returns a run on a quiet network, in which the replicas compete for a lock and a singleton.
+    private func replicas(
+        _ faults: [PlannedFault], count: Int = 3, isGuarded: Bool = true
+    ) -> Simulation<ReplicaServer, RecipeClient> {
+        var options = SimulationOptions(seed: 1)
+        (options.servers, options.safetyMilliseconds) = (count, 3_000)
+        options.embed()
+        var scenario = Scenario(options, families: [.lock])
+        scenario.places = [.init(family: .lock, name: "lock"), .init(family: .election, name: "singleton")]
+        (scenario.actors, scenario.restMilliseconds, scenario.holdMilliseconds) = (2, 100, 50)
+        let servers = isGuarded ? RecipeSweep.embedded(.none).serverSetup : .init()
+        return Simulation(
+            options, plan: FaultPlan(faults: faults), servers: servers, clients: .init(scenario: scenario))
+    }
+
+    /// Returns a fault that begins after one second. Faults of clients hit the client of the first replica.
+    private func fault(_ kind: FaultKind, server: Int = 0, milliseconds: Int64 = 100) -> PlannedFault {
+        PlannedFault(kind, atMilliseconds: 1_000, lastsMilliseconds: milliseconds, target: .server(server), choice: 0)
+    }
+
+    @Test(
+        "A server and its client die and restart together, and a surviving session file ends the old session",
+        arguments: [(FaultKind.kill, true), (.killClient, true), (.powerLoss, false), (.emptyDisk, false)])
+    func crash(_ kind: FaultKind, keepsFile: Bool) throws {
+        var run = replicas([fault(kind)])
+        run.advance(milliseconds: 900)
+        let session = try #require(run.clients[0]?.journal.session)
+        run.advance(milliseconds: 120)
+        #expect(run.world.processes.map(\.isUp) == [false, true, true, false, true, true])
+        run.advance(milliseconds: 280)
+        #expect(run.world.processes.map(\.incarnation) == [2, 1, 1, 2, 1, 1])
+        let isEnded = run.world.view.committedEntries.contains { $0.kind == .closeSession && $0.session == session }
+        #expect(isEnded == keepsFile)
+        #expect(run.world.violation == nil)
+    }
+
+    @Test("A server and its client pause together", arguments: [FaultKind.pause, .pauseClient])
+    func pause(_ kind: FaultKind) {
+        var run = replicas([fault(kind, milliseconds: 500)])
+        run.advance(milliseconds: 1_100)
+        let paused = run.world.processes.indices.filter { run.world.processes[$0].pausedUntil > run.world.time }
+        #expect(paused == [0, 3])
+    }
+
+    @Test(
+        "A partition leaves a server and its client only each other",
+        arguments: [FaultKind.isolate, .isolateFromServers, .isolateClient])
+    func partition(_ kind: FaultKind) {
+        var run = replicas([fault(kind, milliseconds: 500)])
+        run.advance(milliseconds: 1_100)
+        for process in [0, 3] { #expect((0..<6).filter { !run.world.reach.isCut(process, $0) } == [0, 3]) }
+    }
+
+    @Test("Replicas recover a minority of lost volumes", arguments: [(3, 1), (5, 2)])
+    func lostMinority(count: Int, lost: Int) {
+        var run = replicas((0..<lost).map { fault(.emptyDisk, server: $0) }, count: count)
+        let report = run.run()
+        #expect(report.violation == nil)
+        #expect(report.tallies["servers healed by a leader"] == lost)
+        #expect(report.tallies["terms of singletons", default: 0] > 0)
+    }
+
+    @Test("Two empty replicas begin a second history only if they do not wait for the third", arguments: [true, false])
+    func lostMajority(isGuarded: Bool) {
+        let faults = [fault(.kill, server: 2, milliseconds: 2_000), fault(.emptyDisk), fault(.emptyDisk, server: 1)]
+        var run = replicas(faults, isGuarded: isGuarded)
+        let report = run.run()
+        #expect(report.violation?.rule == (isGuarded ? nil : NothingForgotten.name))
+        #expect(report.tallies["runs that need an operator"] == (isGuarded ? 1 : nil))
+    }
+
+    @Test("An empty replica begins no history with a member that crashed during the first start", arguments: [0, 2])
+    func neverJoined(latecomer: Int) {
+        var run = replicas([])
+        run.begin()
+        while run.world.view.servers[latecomer].acceptedEpoch == 0, run.step() {}
+        run.kill(latecomer, powerLoss: false, survival: .everything, restartAt: nil)
+        run.advance(milliseconds: 1_500)
+        #expect(run.world.view.lastCommitted > .zero)
+
+        for server in 0..<3 { run.kill(server, powerLoss: false, survival: .everything, restartAt: nil) }
+        run.disks[1] = SimulatedDisk()
+        run.world.judge.damaged(server: 1)
+        for server in [1, latecomer] { run.startReplica(of: server) }
+        run.advance(milliseconds: 1_200)
+        #expect(run.world.view.leader == nil)
+
+        // The member with the data returns when the faults end.
+        run.advance(milliseconds: 5_000)
+        #expect(run.world.violation == nil)
+        #expect(run.world.view.leader != nil)
+    }
+
+    @Test("Locks and singletons keep their promises while replicas crash and lose volumes")
+    func seeds() {
+        let report = RecipeSweep.embedded(.crashes, families: [.lock, .election]).run(1...Replay.seedCount(orElse: 4))
+        for failure in report.failures { #expect(failure.violation == nil, "seed \(failure.options.seed)") }
+        for tally in [
+            "grants by the local server", "grants by another server", "volumes lost", "restarts with a session file",
+        ] {
+            #expect(report.tallies[tally, default: 0] > 0, "\(tally)")
+        }
+    }
+}

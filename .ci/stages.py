@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
+                "Benchmarks/{embedded,embedded_cases} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
@@ -20,7 +21,7 @@ TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheu
 SHELL = ".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run"
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
-RELEASE_PROGRAMS = "conclave,simulate,MicroBenchmarks,lock-holder,first-service,interop-holder"
+RELEASE_PROGRAMS = "conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder"
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -112,6 +113,10 @@ STAGES = [
 
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
         "sync; Benchmarks/stopped-leader",
+    ], needs=["release"]),
+    Stage("embedded", "deep", "replicas that embed their ensemble fail over safely, and the page's procedures work", [
+        "command -v ip || { apt-get -qq update && apt-get -qq install --no-install-recommends iproute2; }",
+        "sync; Benchmarks/embedded",
     ], needs=["release"]),
     Stage("dead-holder", "deep", "the lock of a killed holder is free at once, and that of a stopped holder is not", [
         "Benchmarks/dead-holder",

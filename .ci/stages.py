@@ -37,6 +37,7 @@ SWEEPS = {
     "--recipes --profile faults": 100,
     "--recipes subtreeMirror --profile faults": 20,
     "--services": 125,
+    "--embedded": 50,
     "--refusals --profile faults": 50,
     "--plain-locks --recipes lock,readWrite,election,semaphore": 50,
 }

@@ -22,6 +22,8 @@ package final class SessionFile: Sendable {
     package let predecessor: SessionTicket?
     private let origin: [UInt8]
     private let state: Mutex<State>
+    /// Writes and closes the file. A stalled disk must block neither the thread of all sessions nor a shutdown.
+    private let writer: TimeLimitedWorker
 
     /// Locks and reads the file, creating it if necessary.
     ///
@@ -30,9 +32,11 @@ package final class SessionFile: Sendable {
     package init(_ path: String, servers: String, boot: [UInt8]? = LockedFile.bootID) throws(ZooKeeperError) {
         let file = try Self.lock(path)
         let content: [UInt8]
+        let writer: TimeLimitedWorker
         do throws(SystemError) {
             content = try file.read(limitBytes: SessionRecord.limitBytes)
             if SessionRecord.mayReplace(content) { try file.makePrivate() }
+            writer = try TimeLimitedWorker(name: "session-file", limitMilliseconds: 1_000)
         } catch {
             file.close()
             throw Self.problem(path, "cannot be used: \(error)")
@@ -45,6 +49,7 @@ package final class SessionFile: Sendable {
         let record = boot == nil || file.wasWritableByOthers ? nil : SessionRecord(content)
         predecessor = record?.origin == origin ? record?.ticket : nil
         state = Mutex(State(file: file))
+        self.writer = writer
     }
 
     deinit { release() }
@@ -60,8 +65,9 @@ package final class SessionFile: Sendable {
         state.withLock { state in
             guard ticket.session != .none, ticket.session != state.recorded else { return }
             state.recorded = ticket.session
+            let bytes = SessionRecord(origin: origin, ticket: ticket).bytes
             // A full disk must not stop the client. Without a record, a crashed client's session simply times out.
-            try? state.file?.replace(with: SessionRecord(origin: origin, ticket: ticket).bytes)
+            if let file = state.file { writer.perform { try? file.replace(with: bytes) } }
         }
     }
 
@@ -72,9 +78,14 @@ package final class SessionFile: Sendable {
     /// predecessor's record is kept for the next client. May be called repeatedly.
     package func release() {
         state.withLock { state -> Task<Void, Never>? in
-            // A failure to empty the file is harmless, because the recorded session has already ended.
-            if state.recorded != .none, !state.keepsRecord { try? state.file?.replace(with: []) }
-            state.file.take()?.close()
+            let hasSessionEnded = state.recorded != .none && !state.keepsRecord
+            if let file = state.file.take() {
+                writer.perform {
+                    // A failure to empty the file is harmless, because the recorded session has already ended.
+                    if hasSessionEnded { try? file.replace(with: []) }
+                    file.close()
+                }
+            }
             return state.recorded == .none ? state.ending : nil
         }?.cancel()
     }

@@ -262,13 +262,13 @@ struct MetricTable {
         return [
             Metric(
                 "readlatency", .durations(now.reads, since: earlier.reads),
-                "Milliseconds that reads waited for earlier writes of their connection; otherwise 0."),
+                "Milliseconds that each read waited for earlier writes of its connection, or 0 if it did not wait."),
             Metric(
                 "updatelatency", .durations(now.updates, since: earlier.updates),
                 "Milliseconds from a write of this server's clients to its reply."),
             Metric(
                 "proposal_latency", .durations(now.arrivals, since: earlier.arrivals),
-                "Whole milliseconds from a transaction's time to its arrival at this learner, by two clocks."),
+                "Whole milliseconds that a proposal took to reach this learner, plus any clock skew."),
             Metric(
                 "quorum_ack_latency", .durations(now.quorums, since: earlier.quorums),
                 "Whole milliseconds from a transaction's time to its commit at this leader."),
@@ -289,10 +289,10 @@ struct MetricTable {
                 "Milliseconds from an election to serving as an observer."),
             Metric(
                 "unavailable_time", .durations(now.outages, since: nil),
-                "Milliseconds from the start or the loss of a role to serving with a quorum."),
+                "Milliseconds until this server served with a quorum, after it started or lost its role."),
             Metric(
                 "leader_unavailable_time", .durations(now.leaderOutages, since: nil),
-                "Milliseconds from the start or the loss of a role to serving as the leader."),
+                "Milliseconds until this server served as the leader, after it started or lost its role."),
             Metric(
                 "fsynctime", .durations(storage.syncs, since: earlierSyncs, isBrief: true),
                 "Milliseconds to write and sync one batch of the transaction log."),

@@ -27,9 +27,8 @@ def rebuild(service: Service, survivors: Sequence[str], *options: str) -> None:
     def last_zxid(host: str) -> int:
         return int(re.findall(r"last zxid\W+(0x\w+)", service.tool("data", "show", service.volume(host)))[0], 16)
 
-    service.tool("backup", service.volume(max(survivors, key=last_zxid)), "rescue", "--offline")
-    service.tool("restore", "rescue", "restored", "--unconfirmed", "--servers", str(len(service.members)), *options)
-    shutil.rmtree(service.folder / "rescue")
+    service.tool("backup", service.volume(max(survivors, key=last_zxid)), "backup", "--offline")
+    service.tool("restore", "backup", "restored", "--unconfirmed", "--servers", str(len(service.members)), *options)
     install_restored(service)
 
 
@@ -54,33 +53,53 @@ def tools(service: Service) -> None:
     service.kill(*HOSTS)
     service.lose_volumes(*HOSTS)
     service.history.allow_loss(start)
-    service.tool("restore", "backup", "restored", "--servers", "3")
+    highest = service.history.reports("began")[-1].value
+    service.tool("restore", "backup", "restored", "--servers", "3", "--above", highest)
     install_restored(service)
     service.start(*HOSTS)
     service.check_history()
 
 
-def two_volumes(service: Service) -> None:
-    """Two volumes are lost after the survivor has missed several elections."""
-    survivor, lost = HOSTS[0], others(HOSTS[0])
-    service.start(*HOSTS)
-    service.leader()
-    start = time.monotonic()
-    service.check_history()
-    service.stop(survivor)
+def lose_majority(service: Service, survivor: str) -> None:
+    """Lets the other members hold elections and lose their volumes, and expects that the ensemble then waits."""
+    lost = others(survivor)
     for host in lost * 2:
         service.kill(host)
         service.start(host)
         service.leader()
     service.kill(*lost)
     service.lose_volumes(*lost)
-    service.history.allow_loss(start)
     service.launch(*lost)
     service.expect_waiting(*lost)
     service.launch(survivor)
     service.expect_waiting(*HOSTS)
     service.stop(*HOSTS)
+
+
+def two_volumes(service: Service) -> None:
+    """Two volumes are lost after the survivor has missed several elections."""
+    survivor = HOSTS[0]
+    service.start(*HOSTS)
+    service.leader()
+    start = time.monotonic()
+    service.check_history()
+    service.stop(survivor)
+    lose_majority(service, survivor)
+    service.history.allow_loss(start)
     rebuild(service, [survivor])
+    service.start(*HOSTS)
+
+    # The second time, the regular backup is newer than the survivor's data, so the restore uses it as it is.
+    service.stop(survivor)
+    service.leader()
+    start = time.monotonic()
+    service.tool("backup", service.volume(service.server_leader()), "backup")
+    lose_majority(service, survivor)
+    service.history.allow_loss(start)
+    expect(service.try_tool("backup", service.volume(survivor), "backup", "--offline").returncode == 1,
+           "the backup refuses older data")
+    service.tool("restore", "backup", "restored", "--unconfirmed", "--servers", "3")
+    install_restored(service)
     service.start(*HOSTS)
     service.check_history()
 
@@ -95,6 +114,7 @@ def all_volumes(service: Service) -> None:
     highest = current_token(service)
     service.kill(*HOSTS)
     service.lose_volumes(*HOSTS)
+    shutil.rmtree(service.folder / "backup")
     service.history = History()
     service.start(*HOSTS)
     restarted = current_token(service)

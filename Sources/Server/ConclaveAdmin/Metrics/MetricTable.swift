@@ -271,7 +271,7 @@ struct MetricTable {
                 "Whole milliseconds that a proposal took to reach this learner, plus any clock skew."),
             Metric(
                 "quorum_ack_latency", .durations(now.quorums, since: earlier.quorums),
-                "Whole milliseconds from a transaction's time to its commit at this leader."),
+                "Whole milliseconds that this leader took to commit a transaction after creating it."),
             Metric(
                 "local_write_committed_time_ms", .durations(own(now), since: own(earlier)),
                 "Counts applied writes that this server has answered. The time is always 0."),

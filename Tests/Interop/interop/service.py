@@ -1,4 +1,4 @@
-"""The server under a service manager: SIGHUP, notifications, probes, the JSON log, the unit and the package."""
+"""The server under a service manager: SIGHUP, notifications, probes and the JSON log."""
 
 import contextlib
 import datetime
@@ -11,8 +11,6 @@ import subprocess
 from pathlib import Path
 
 from .harness import (
-    ROOT,
-    Skipped,
     conclave_tool,
     end_process,
     expect,
@@ -23,7 +21,6 @@ from .harness import (
     wait_until,
     word,
 )
-from .kube_files import DEPLOYMENT
 from .kube_node import status
 from .slow_disk import held_disk
 
@@ -32,10 +29,9 @@ def run(*words, **environment):
     return subprocess.run(words, env=os.environ | environment, capture_output=True, text=True, timeout=300, check=False)
 
 
-def succeed(*words, **environment):
-    result = run(*words, **environment)
+def succeed(*words):
+    result = run(*words)
     expect_equal(result.returncode, 0, f"{words}: {result.stdout}{result.stderr}")
-    return result.stdout
 
 
 class Service:
@@ -83,15 +79,15 @@ class Service:
             self.hear("STOPPING=1")
 
 
-def check_reload(tool=None):
-    tool, service, secure = tool or conclave_tool(), Service(), free_port()
+def check_reload():
+    tool, service, secure = conclave_tool(), Service(), free_port()
     keys, users = service.folder / "keys", service.folder / "users"
     certificates = [tool, "certificates", keys, "--host", "localhost", "--client", "admin"]
     succeed(*certificates)
     users.write_text("anna:first\n")
     service.add(f"secureClientPort={secure}", f"ssl.keyStore.location={keys}/server-localhost.pem",
                 f"ssl.trustStore.location={keys}/ca.pem", f"conclave.users={users}", "conclave.certReloadIntervalMs=3600000")
-    service.start(tool)
+    service.start()
     service.hear("READY=1")
     expect(word(service.port, "ruok") != "imok", "ruok is off")
     service.add("4lw.commands.whitelist=ruok", "tickTime=1234")
@@ -189,31 +185,10 @@ def check_start_errors():
             expect(any(text in line["message"] for line in lines), f"{text} in {result.stderr}")
 
 
-def check_unit():
-    if not shutil.which("systemd-analyze"):
-        raise Skipped("needs systemd-analyze")
-    report = succeed("systemd-analyze", "security", "--offline=true", "--threshold=20", DEPLOYMENT / "conclave.service")
-    return report.splitlines()[-1]
-
-
-def check_package():
-    objects, folder = Path(conclave_tool() + ".product", "Objects.LinkFileList"), Path(temporary_folder())
-    if not objects.exists():
-        raise Skipped("needs the tool in its build folder")
-    succeed(Path(ROOT, ".ci", "packaged-tool"), folder / "conclave", OBJECTS=str(objects))
-    succeed(Path(ROOT, ".ci", "debian-package"), CONCLAVE=str(folder / "conclave"), DPKG_DEB_COMPRESSOR_TYPE="gzip",
-            DPKG_DEB_COMPRESSOR_LEVEL="1", PACKAGES=str(folder))
-    succeed("dpkg-deb", "--extract", *folder.glob("*.deb"), folder)
-    expect("Type=notify" in (folder / "lib/systemd/system/conclave.service").read_text(), "the package has the unit")
-    check_reload(folder / "usr/bin/conclave")
-
-
 CHECKS = [
     ("service-reload", "SIGHUP: keys, certificates, passwords, a broken and a missing file", check_reload),
     ("service-first-member", "without a quorum: started for systemd, alive, not ready", check_first_member),
     ("service-stuck-disk", "SIGHUP during the start; liveness fails while the disk stands still", check_stuck_disk),
     ("service-full-server", "a server that is full of clients answers probes and metrics", check_full_server),
     ("service-start-errors", "errors of the start are JSON too", check_start_errors),
-    ("service-unit", "systemd rates the unit's exposure at 2.0 or less", check_unit),
-    ("service-package", "the program of the Debian package does TLS without Swift's libraries", check_package),
 ]

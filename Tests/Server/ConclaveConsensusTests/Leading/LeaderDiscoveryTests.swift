@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// Agreeing on the epoch: the leader's column of QuorumProtocol.md, section 7.1.
+/// Agreeing on the epoch: the leader's steps of QuorumProtocol.md, section 7.1.
 struct LeaderDiscoveryTests {
     @Test("The epoch is one above everything that a quorum has promised")
     func epochIsAboveAll() throws {

@@ -497,6 +497,8 @@ package struct SessionMachine: Sendable {
             return abortHandshake("the server is read-only", now: now)
         }
         if options.login == nil, !options.usesKerberos {
+            // Such a response has not extended the session, so it must not extend the hold window either.
+            guard !response.awaitsLogin else { return authenticationRequired() }
             establish(response, sentAt: sentAt, now: now)
         } else {
             beginLogin(response)

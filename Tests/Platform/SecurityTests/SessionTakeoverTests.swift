@@ -62,6 +62,19 @@ struct SessionTakeoverTests {
         return client
     }
 
+    @Test("A client without a login does not count the connect response as a resumed session")
+    func noLeaseWithoutLogin() async throws {
+        try await withServers { servers, _ in
+            try await withZooKeeperClient(connectedTo: servers[0].connectString, options: options) { owner in
+                let error = await #expect(throws: ZooKeeperError.self) {
+                    try await ZooKeeperClient.connect(
+                        to: servers[1].connectString, options: .init(resume: owner.ticket))
+                }
+                #expect(error?.code == .authenticationFailed)
+            }
+        }
+    }
+
     @Test("A client without a login displaces no owner on any server")
     func ownerStays() async throws {
         try await withServers { servers, _ in

@@ -54,7 +54,7 @@ package struct ConnectRequest: Equatable, Sendable {
 /// int protocol version (0) | int timeout | long session | buffer password | bool read-only (may be absent)
 /// ```
 package struct ConnectResponse: Equatable, Sendable {
-    /// The protocol version that both sides send. Neither side checks it.
+    /// The protocol version that both sides send, except for ``awaitsLogin``. Neither side rejects another version.
     package static let protocolVersion: Int32 = 0
     package static let passwordBytes = 16
 
@@ -66,6 +66,9 @@ package struct ConnectResponse: Equatable, Sendable {
     /// Whether the server is read-only because it has no quorum. It is `nil` if the byte is absent, which counts as
     /// `false`.
     package var readOnly: Bool?
+    /// Whether the server will extend the session only after a SASL login. Conclave's servers send this as the protocol
+    /// version 1, because other clients ignore that field.
+    package var awaitsLogin = false
 
     package init(timeoutMilliseconds: Int32, session: SessionID, password: [UInt8], readOnly: Bool?) {
         self.timeoutMilliseconds = timeoutMilliseconds
@@ -81,7 +84,7 @@ package struct ConnectResponse: Equatable, Sendable {
     }
 
     package init(from reader: inout ByteReader) throws(DecodingError) {
-        _ = try reader.readInt32()
+        awaitsLogin = try reader.readInt32() == 1
         timeoutMilliseconds = try reader.readInt32()
         session = SessionID(rawValue: try reader.readInt64())
         password = try reader.readBuffer() ?? []
@@ -89,7 +92,7 @@ package struct ConnectResponse: Equatable, Sendable {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeInt32(Self.protocolVersion)
+        writer.writeInt32(awaitsLogin ? 1 : Self.protocolVersion)
         writer.writeInt32(timeoutMilliseconds)
         writer.writeInt64(session.rawValue)
         writer.writeBuffer(password)

@@ -239,9 +239,10 @@ struct ConnectionTable: Sendable {
     }
 
     private mutating func respond(with session: SessionID, isReadOnly: Bool, _ slot: Int) {
-        let response = ConnectResponse(
+        var response = ConnectResponse(
             timeoutMilliseconds: slots[slot].sessionTimeoutMilliseconds, session: session,
             password: SessionPassword.make(for: session), readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil)
+        response.awaitsLogin = slots[slot].isLoggingIn
         respond(response, slot)
     }
 

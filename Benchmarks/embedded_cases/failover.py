@@ -187,4 +187,21 @@ def restart_all(service: Service) -> None:
     service.check_history()
 
 
-CASES = [rolling, killed, restarted, frozen, partition, busy, busy_partition, first_start, restart_all]
+def duplicate(service: Service) -> None:
+    """A member's name moves to an empty replacement, while its old process keeps running."""
+    service.start(*HOSTS)
+    service.leader()
+    old = service.running.pop("shop-2")
+    service.network.move_name("shop-2", to="spare")
+    service.start("spare")
+    replaced = time.monotonic()
+    for host in 3 * others("shop-2"):
+        service.restart(host)
+        time.sleep(0.5)
+    expect(not old.is_ready() and not old.reports("serving", replaced), "the old process no longer serves")
+    old.process.terminate()
+    old.expect_exit(0)
+    service.check_history()
+
+
+CASES = [duplicate, rolling, killed, restarted, frozen, partition, busy, busy_partition, first_start, restart_all]

@@ -40,6 +40,12 @@ class Network:
         with (self.folder / "hosts").open("a") as hosts:
             hosts.write(f"{self.addresses[host]} {domain_name(host)}\n")
 
+    def move_name(self, host: str, to: str) -> None:
+        """Makes the host's name resolve to another host, which also takes it as its host name."""
+        run(*self.enter(to), "hostname", host)
+        hosts = self.folder / "hosts"
+        hosts.write_text(hosts.read_text().replace(f"{self.addresses[host]} ", f"{self.addresses[to]} "))
+
     def enter(self, host: str) -> list[str]:
         """Returns the prefix that runs a command on the host. The host is created if necessary."""
         if host not in self.addresses:

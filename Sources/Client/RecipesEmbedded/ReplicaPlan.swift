@@ -11,9 +11,10 @@ struct ReplicaPlan: Sendable {
     static let shortestSecret = 16
 
     /// A session expires up to one tick late, so the tick is short. The limits that are counted in ticks keep their
-    /// usual durations, because shorter ones would cause elections on slow disks.
+    /// usual durations, because shorter ones would cause elections on slow disks. The limit on connections leaves
+    /// most of the usual 1,024 file descriptors to the application.
     private static let defaultSettings = [
-        "tickTime": "500", "initLimit": "40", "syncLimit": "20", "maxSessionTimeout": "60000",
+        "tickTime": "500", "initLimit": "40", "syncLimit": "20", "maxSessionTimeout": "60000", "maxCnxns": "256",
     ]
     /// The keys that the arguments determine. A name that ends in a dot stands for all keys that begin with it.
     private static let reservedKeys = [

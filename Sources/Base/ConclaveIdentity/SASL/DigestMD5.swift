@@ -104,6 +104,11 @@ package struct DigestMD5: Sendable {
 
     // MARK: Both
 
+    /// Returns the nonce that the sender of a challenge or response has chosen, or `nil` if the token is malformed.
+    package static func sendersNonce(in token: [UInt8]) -> String? {
+        (try? fields(token)).flatMap { $0["cnonce"] ?? $0["nonce"] }
+    }
+
     private static let (quote, escape, comma) = (UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: ","))
 
     private static func proof(

@@ -43,6 +43,8 @@ package struct PeerGate: Sendable {
     package private(set) var flaw: String?
     /// The user as which the peer has logged in.
     package private(set) var user: String?
+    /// The SASL response with which the peer has logged in.
+    package private(set) var response: [UInt8] = []
 
     package init(_ port: PeerPort, demanding demand: Demand?) {
         self.port = port
@@ -94,7 +96,7 @@ package struct PeerGate: Sendable {
         self.demand = nil
         do {
             let (user, confirmation) = try demand.conversation.verify(packet.token, among: demand.logins)
-            self.user = user
+            (self.user, response) = (user, packet.token)
             reply += LoginPacket(.done, confirmation).bytes
         } catch {
             flaw = "SASL: \(error)"

@@ -17,6 +17,8 @@ package struct PeerLogin: Sendable {
     private let conversation: DigestMD5
     private let login: Login
     package private(set) var hasBegun = false
+    /// The SASL challenge that the peer has sent.
+    package private(set) var challenge: [UInt8] = []
     private var held: [UInt8] = []
     private var unread: [UInt8] = []
     /// The final token that is expected from a peer that knows the password; `nil` before the peer's challenge.
@@ -50,7 +52,7 @@ package struct PeerLogin: Sendable {
                 switch (packet.status, confirmation) {
                 case (.inProgress, nil):
                     let answer = try conversation.respond(to: packet.token, as: login)
-                    confirmation = answer.confirmation
+                    (challenge, confirmation) = (packet.token, answer.confirmation)
                     reply += LoginPacket(.inProgress, answer.response).bytes
                 case (.done, packet.token):
                     reply += held

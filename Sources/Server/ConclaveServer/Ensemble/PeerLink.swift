@@ -10,7 +10,11 @@ final class PeerLink: ConnectionDelegate {
         case open
         /// An incoming connection that is being authenticated. The replica's state machine does not know of it yet.
         case atGate(PeerGate)
-        /// An incoming connection that failed authentication or admission.
+        /// An incoming connection that has logged in, with the bytes that it has sent since; see ``PeerInstances``.
+        case awaitingProbe([UInt8])
+        /// An outgoing connection that only finds out which process answers at a member's address.
+        case probing(ServerID, received: [UInt8])
+        /// A connection whose input is ignored, because it failed authentication or admission, or its probe is over.
         case refused
         /// An outgoing connection in its SASL login. Output, and a request to close, are deferred until the login ends.
         case loggingIn(PeerLogin, closesThen: Bool)
@@ -20,7 +24,7 @@ final class PeerLink: ConnectionDelegate {
     let port: PeerPort
     let tls: TLSEngine?
     var stage = Stage.open
-    /// The server at the other end of an outgoing connection.
+    /// The server at the other end, if it was dialled or has passed a gate.
     var server: ServerID?
     /// The SASL user name with which the peer has logged in.
     var user: String?
@@ -44,7 +48,7 @@ final class PeerLink: ConnectionDelegate {
     var isKnown: Bool {
         switch stage {
         case .open, .loggingIn: true
-        case .atGate, .refused: false
+        case .atGate, .awaitingProbe, .probing, .refused: false
         }
     }
 

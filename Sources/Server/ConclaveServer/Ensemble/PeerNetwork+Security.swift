@@ -58,7 +58,7 @@ extension PeerNetwork {
         if case .atGate(let gate) = link.stage, !link.connection.isClosed { judge(gate.ended(), link) }
     }
 
-    private func judge(_ verdict: PeerGate.Verdict, _ link: PeerLink) {
+    func judge(_ verdict: PeerGate.Verdict, _ link: PeerLink) {
         switch verdict {
         case .undecided: break
         case .refused(let reason):
@@ -73,11 +73,20 @@ extension PeerNetwork {
             if case .atGate(let gate) = link.stage {
                 if let flaw = gate.flaw { complain("accepted server \(server)", link.connection.peerAddress, flaw) }
                 link.user = gate.user
+                let instance = PeerInstances.sender(of: gate.response)
+                if instances?.isListed(instance, as: server) == false {
+                    return verify(PeerInstances.Claim(link: link, instance: instance), toBe: server, received: bytes)
+                }
             }
-            link.stage = .open
-            announce(link)
-            received(bytes.span, link)
+            pass(link, as: server, received: bytes)
         }
+    }
+
+    /// Hands an admitted connection, and the bytes that it has sent so far, to the state machine.
+    func pass(_ link: PeerLink, as server: ServerID, received bytes: [UInt8]) {
+        (link.stage, link.server) = (.open, server)
+        announce(link)
+        received(bytes.span, link)
     }
 
     private func announce(_ link: PeerLink) {
@@ -91,10 +100,15 @@ extension PeerNetwork {
 
     // MARK: Dialling
 
-    func secure(dialled found: PeerDial.Found, _ port: PeerPort, of server: ServerID) {
-        guard security.settings.dialsWithTLS, let source = security.diallingTLS else {
-            return logIn(found, port, of: server, nil)
+    func secure(
+        dialled found: PeerDial.Found, _ port: PeerPort,
+        completion: @escaping (Result<PeerLink, PeerDial.Failure>) -> Void
+    ) {
+        func finish(_ tls: TLSEngine?) {
+            let link = open(found.socket, found.address, port, tls)
+            completion(link.map(Result.success) ?? .failure(PeerDial.Failure(reason: "the connection cannot be used")))
         }
+        guard security.settings.dialsWithTLS, let source = security.diallingTLS else { return finish(nil) }
         TLSHandshake.dial(
             on: loop, found.socket, host: found.host, port: Int(found.address.port), source.context,
             timeoutMilliseconds: connectTimeoutMilliseconds
@@ -103,23 +117,20 @@ extension PeerNetwork {
                 guard let tls = try gatekeeper.admit(outcome, at: port.access, from: found.address.javaHost)?.tls else {
                     throw SecurityError("the connection was closed in the TLS handshake")
                 }
-                logIn(found, port, of: server, tls)
+                finish(tls)
             } catch {
-                tell(.dialFailed(port, server, reason: error.description))
+                completion(.failure(PeerDial.Failure(reason: error.description)))
             }
         }
     }
 
-    private func logIn(_ found: PeerDial.Found, _ port: PeerPort, of server: ServerID, _ tls: TLSEngine?) {
-        guard let link = open(found.socket, found.address, port, tls) else {
-            return tell(.dialFailed(port, server, reason: "the connection cannot be used"))
-        }
+    func logIn(on link: PeerLink, to server: ServerID) {
         link.server = server
         if let own = security.own {
-            link.stage = .loggingIn(PeerLogin(port, conversation(link), as: own), closesThen: false)
+            link.stage = .loggingIn(PeerLogin(link.port, conversation(link), as: own), closesThen: false)
             limitTime(of: link)
         }
-        tell(.dialled(port, server, link.id))
+        tell(.dialled(link.port, server, link.id))
     }
 
     // MARK: Negotiating in either direction
@@ -130,6 +141,8 @@ extension PeerNetwork {
         var reply: [UInt8] = []
         switch link.stage {
         case .open, .refused: break
+        case .awaitingProbe(let earlier): link.stage = .awaitingProbe(earlier + bytes)
+        case .probing(let server, let earlier): readChallenge(earlier + bytes, on: link, from: server)
         case .atGate(var gate):
             let verdict = gate.received(bytes, reply: &reply)
             link.stage = .atGate(gate)
@@ -145,6 +158,7 @@ extension PeerNetwork {
                 complain(link.notReached, link.connection.peerAddress, "SASL: " + reason)
                 link.connection.close()
             case .done(let rest):
+                if let server = link.server { adoptSender(of: login.challenge, as: server) }
                 link.stage = .open
                 if closesThen { return link.connection.finish(timeoutMilliseconds: 500) }
                 if !rest.isEmpty { received(rest.span, link) }
@@ -153,10 +167,11 @@ extension PeerNetwork {
     }
 
     private func conversation(_ link: PeerLink) -> DigestMD5 {
-        DigestMD5(.servers, secret: security.secret, serial: link.id.rawValue)
+        if let instances { return DigestMD5(.servers, nonce: instances.newNonce()) }
+        return DigestMD5(.servers, secret: security.secret, serial: link.id.rawValue)
     }
 
-    private func limitTime(of link: PeerLink) {
+    func limitTime(of link: PeerLink) {
         loop.schedule(at: loop.now.advanced(byMilliseconds: Self.loginMilliseconds)) { [weak link] in
             if case .open = link?.stage { return }
             link?.connection.close()

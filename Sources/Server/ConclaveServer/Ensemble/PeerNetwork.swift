@@ -38,6 +38,8 @@ final class PeerNetwork {
     let handshakes: TLSAcceptor
     /// The incoming connections that may still be authenticating, oldest first.
     var unauthenticated: [PeerLink] = []
+    /// The processes that run the other members. Only embedded servers that have a secret track them.
+    var instances: PeerInstances?
     /// Suppresses repeated warnings. The key combines the message and the peer's host.
     private var complaints = PeerFaultLimiter<String>()
     /// An overall rate limit on warnings, because unauthenticated connections can come from any number of hosts.
@@ -59,6 +61,7 @@ final class PeerNetwork {
         delegate: any PeerNetworkDelegate
     ) {
         self.security = security
+        instances = security.settings.logins.isEmpty ? nil : PeerInstances()
         self.gatekeeper = gatekeeper
         self.members = members
         handshakes = TLSAcceptor(loop: loop)
@@ -117,7 +120,7 @@ final class PeerNetwork {
 
     func closeRevoked() { disconnect { gatekeeper.revocation(of: $0.tls)?.description } }
 
-    private func disconnect(because reason: (PeerLink) -> String?) {
+    func disconnect(because reason: (PeerLink) -> String?) {
         for link in links.values where !link.connection.isClosed {
             guard let reason = reason(link) else { continue }
             refuse(link.connection.peerAddress, at: link.port, reason)
@@ -210,16 +213,29 @@ final class PeerNetwork {
     }
 
     private func dial(_ port: PeerPort, _ server: ServerID, _ addresses: [PeerAddress]) {
+        connect(to: addresses.map { ($0.host, $0.port) }, port) { [self] outcome in
+            switch outcome {
+            case .success(let link): logIn(on: link, to: server)
+            case .failure(let failure): tell(.dialFailed(port, server, reason: failure.reason))
+            }
+        }
+    }
+
+    /// Connects to the first address that answers, with TLS if that is configured.
+    func connect(
+        to addresses: [(host: String, port: Int)], _ port: PeerPort,
+        completion: @escaping (Result<PeerLink, PeerDial.Failure>) -> Void
+    ) {
         PeerDial(
             loop: loop, timeoutMilliseconds: connectTimeoutMilliseconds,
             isAllowed: { [self] in !isClosed && !severed.contains($0.port) },
             completion: { [self] outcome in
                 switch outcome {
-                case .success(let found): secure(dialled: found, port, of: server)
-                case .failure(let failure): tell(.dialFailed(port, server, reason: failure.reason))
+                case .success(let found): secure(dialled: found, port, completion: completion)
+                case .failure(let failure): completion(.failure(failure))
                 }
             }
-        ).start(addresses.map { ($0.host, $0.port) })
+        ).start(addresses)
     }
 
     /// Takes over a socket, and closes it if it cannot be used.
@@ -270,6 +286,7 @@ final class PeerNetwork {
 
     func closed(_ link: PeerLink, _ reason: ConclaveTransport.CloseReason) {
         if case .tlsFailed(let text) = reason { complain(link.notReached, link.connection.peerAddress, text) }
+        if case .probing(let server, _) = link.stage { judgeClaims(toBe: server, refusal: "does not answer") }
         guard links.removeValue(forKey: link.id) != nil, link.isKnown else { return }
         tell(.closed(link.id, link.port))
     }

@@ -265,7 +265,7 @@ struct MetricTable {
                 "Milliseconds that each read waited for earlier writes of its connection, or 0 if it did not wait."),
             Metric(
                 "updatelatency", .durations(now.updates, since: earlier.updates),
-                "Milliseconds from a write of this server's clients to its reply."),
+                "Milliseconds that this server took to answer each write of its clients."),
             Metric(
                 "proposal_latency", .durations(now.arrivals, since: earlier.arrivals),
                 "Whole milliseconds that a proposal took to reach this learner, plus any clock skew."),
@@ -359,7 +359,7 @@ struct MetricTable {
                 Metric(
                     "conclave_\(kind)_longest_wait_seconds", .gauge(total.longestWaitMilliseconds / 1_000),
                     kind == .election
-                        ? "Always 0: standing by is no wait. Kept for existing dashboards."
+                        ? "Always 0, because a standby does not count as waiting. Kept for existing dashboards."
                         : "Longest present wait among the \(waiters) of all \(kind)s."),
             ]
         }

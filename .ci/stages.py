@@ -18,7 +18,8 @@ TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platfo
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")
-SHELL = ".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run"
+SHELL = (".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run Sources/Deployment/health-check "
+         "Tests/Deployment/{run,*.sh,guest/*.sh}")
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
 RELEASE_PROGRAMS = "conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder"
@@ -146,6 +147,12 @@ STAGES = [
         ".ci/debian-swift arm64",
         f"{INTEROP} Tests/Interop/run arm64",
     ], needs=["release"], limit_minutes=90),
+    Stage("image", "deep", "buildah builds the Dockerfile, and Docker runs the image and the Compose file", [
+        "Tests/Deployment/run image",
+    ], limit_minutes=75),
+    Stage("systemd", "deep", "apt installs the Debian package, and systemd starts, reloads, kills and stops its service", [
+        "OBJECTS=.build/release/conclave.product/Objects.LinkFileList Tests/Deployment/run systemd",
+    ], needs=["release"], limit_minutes=60),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
         "Benchmarks/stability phases -n 2 -j 4",
         "Benchmarks/stability links -s 60",

@@ -63,7 +63,7 @@ package enum ConfigurationPage {
         "The file has the form of Apache ZooKeeper's `zoo.cfg`: `key=value`, comments begin with `#`. These are all keys of Apache",
         "ZooKeeper 3.9's administrator's guide and all keys of Conclave. A server names each line that has no effect, and suggests the",
         "right key for one that it does not know.", "",
-        "`conclave keys` prints the same tables. Each key is also an [environment variable](Containers.md#environment-variables).",
+        "`conclave keys` prints the same tables. Each key is also an [environment variable](EnvironmentVariables.md).",
         "",
     ]
 

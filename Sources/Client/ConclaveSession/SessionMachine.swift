@@ -301,11 +301,13 @@ package struct SessionMachine: Sendable {
         decoder = FrameDecoder(maximumBytes: Self.handshakeBytes)
         login = nil
         if !hasSeenQuorum { identity = .none }
-        requests.beginConnection(
-            ConnectRequest(
-                lastZxidSeen: lastZxidSeen,
-                timeoutMilliseconds: isTimeoutSettled ? timeoutMilliseconds : options.timeoutMilliseconds,
-                session: identity.session, password: identity.password, readOnly: options.allowsReadOnly))
+        var request = ConnectRequest(
+            lastZxidSeen: lastZxidSeen,
+            timeoutMilliseconds: isTimeoutSettled ? timeoutMilliseconds : options.timeoutMilliseconds,
+            session: identity.session, password: identity.password, readOnly: options.allowsReadOnly)
+        // Other implementations of the protocol may reject the announcement, so only Conclave's ensembles get it.
+        request.announcesNoLogin = hold.wasEverConfirmed && options.login == nil && !options.usesKerberos
+        requests.beginConnection(request)
         phase = .handshaking(sentAt: now, deadline: deadline)
     }
 
@@ -497,8 +499,6 @@ package struct SessionMachine: Sendable {
             return abortHandshake("the server is read-only", now: now)
         }
         if options.login == nil, !options.usesKerberos {
-            // Such a response has not extended the session, so it must not extend the hold window either.
-            guard !response.awaitsLogin else { return authenticationRequired() }
             establish(response, sentAt: sentAt, now: now)
         } else {
             beginLogin(response)

@@ -348,7 +348,7 @@ package struct ServerMachine: Sendable {
     }
 
     private mutating func resumeSession(_ request: ConnectRequest, on slot: Int) {
-        switch authenticator.takeover(by: slot, &connections) {
+        switch authenticator.takeover(by: slot, announcesNoLogin: request.announcesNoLogin, &connections) {
         case .now: sessions.reattach(request, on: slot, &connections, &pipeline, &forwarder)
         case .afterLogin: if sessions.lookUp(request, on: slot, &connections, &pipeline) { syncBeforeLogin(slot) }
         case .never: break

@@ -62,15 +62,23 @@ struct SessionTakeoverTests {
         return client
     }
 
-    @Test("A client without a login does not count the connect response as a resumed session")
-    func noLeaseWithoutLogin() async throws {
+    @Test("A client that will not log in gets no connect response, which it would take for an extended session")
+    func noResponseWithoutLogin() async throws {
         try await withServers { servers, _ in
-            try await withZooKeeperClient(connectedTo: servers[0].connectString, options: options) { owner in
-                let error = await #expect(throws: ZooKeeperError.self) {
-                    try await ZooKeeperClient.connect(
-                        to: servers[1].connectString, options: .init(resume: owner.ticket))
+            let ports = servers.map(\.port)
+            try await onOwnThread {
+                let owned = try Self.logIn(port: ports[0]).session
+                var request = ConnectRequest(
+                    lastZxidSeen: .zero, timeoutMilliseconds: 20_000, session: owned.session, password: owned.password,
+                    readOnly: false)
+                request.announcesNoLogin = true
+                var writer = ByteWriter()
+                writer.writeConnectFrame(request)
+                for port in ports {
+                    let client = try RawClient(port: port)
+                    try client.send(writer.bytes)
+                    #expect(try client.isClosedWithoutAnswer())
                 }
-                #expect(error?.code == .authenticationFailed)
             }
         }
     }

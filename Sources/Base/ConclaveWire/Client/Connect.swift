@@ -3,7 +3,7 @@ import ConclaveCore
 /// The client's first frame on a connection, which creates or resumes a session. It has no request header.
 ///
 /// ```
-/// int protocol version (0, ignored) | long last zxid seen | int timeout | long session | buffer password
+/// int protocol version (0 or 1) | long last zxid seen | int timeout | long session | buffer password
 /// | bool read-only (may be absent)
 /// ```
 package struct ConnectRequest: Equatable, Sendable {
@@ -18,6 +18,9 @@ package struct ConnectRequest: Equatable, Sendable {
     /// Whether the client accepts a read-only server. It is `nil` for old clients that omit this byte, and the response
     /// then omits it too.
     package var readOnly: Bool?
+    /// Whether the client announces that no SASL login will follow, so that it takes a response to mean that its
+    /// session was extended. This is sent as the protocol version 1, which Apache's server ignores.
+    package var announcesNoLogin = false
 
     package init(
         lastZxidSeen: Zxid, timeoutMilliseconds: Int32, session: SessionID, password: [UInt8], readOnly: Bool?
@@ -30,7 +33,7 @@ package struct ConnectRequest: Equatable, Sendable {
     }
 
     package init(from reader: inout ByteReader) throws(DecodingError) {
-        _ = try reader.readInt32()
+        announcesNoLogin = try reader.readInt32() == 1
         lastZxidSeen = Zxid(rawValue: try reader.readInt64())
         timeoutMilliseconds = try reader.readInt32()
         session = SessionID(rawValue: try reader.readInt64())
@@ -39,7 +42,7 @@ package struct ConnectRequest: Equatable, Sendable {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeInt32(ConnectResponse.protocolVersion)
+        writer.writeInt32(announcesNoLogin ? 1 : ConnectResponse.protocolVersion)
         writer.writeInt64(lastZxidSeen.rawValue)
         writer.writeInt32(timeoutMilliseconds)
         writer.writeInt64(session.rawValue)
@@ -54,7 +57,7 @@ package struct ConnectRequest: Equatable, Sendable {
 /// int protocol version (0) | int timeout | long session | buffer password | bool read-only (may be absent)
 /// ```
 package struct ConnectResponse: Equatable, Sendable {
-    /// The protocol version that both sides send, except for ``awaitsLogin``. Neither side rejects another version.
+    /// The protocol version that both sides normally send. Neither side rejects another version.
     package static let protocolVersion: Int32 = 0
     package static let passwordBytes = 16
 
@@ -66,9 +69,6 @@ package struct ConnectResponse: Equatable, Sendable {
     /// Whether the server is read-only because it has no quorum. It is `nil` if the byte is absent, which counts as
     /// `false`.
     package var readOnly: Bool?
-    /// Whether the server will extend the session only after a SASL login. Conclave's servers send this as the protocol
-    /// version 1, because other clients ignore that field.
-    package var awaitsLogin = false
 
     package init(timeoutMilliseconds: Int32, session: SessionID, password: [UInt8], readOnly: Bool?) {
         self.timeoutMilliseconds = timeoutMilliseconds
@@ -84,7 +84,7 @@ package struct ConnectResponse: Equatable, Sendable {
     }
 
     package init(from reader: inout ByteReader) throws(DecodingError) {
-        awaitsLogin = try reader.readInt32() == 1
+        _ = try reader.readInt32()
         timeoutMilliseconds = try reader.readInt32()
         session = SessionID(rawValue: try reader.readInt64())
         password = try reader.readBuffer() ?? []
@@ -92,7 +92,7 @@ package struct ConnectResponse: Equatable, Sendable {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeInt32(awaitsLogin ? 1 : Self.protocolVersion)
+        writer.writeInt32(Self.protocolVersion)
         writer.writeInt32(timeoutMilliseconds)
         writer.writeInt64(session.rawValue)
         writer.writeBuffer(password)

@@ -40,6 +40,8 @@ package struct HoldWindow: Equatable, Sendable {
     private var timeoutMilliseconds: Int64 = 0
     /// Whether the current server has promised to answer a ping only after the leader has learned of it.
     private(set) var isConfirming = false
+    /// Whether any server of this session has made that promise, which only Conclave's servers do.
+    private(set) var wasEverConfirmed = false
     /// At most two requests, in reply order. The older one counts for the window after half a tick has passed, and the
     /// newer one then takes its place.
     private var unreported: [UnreportedRequest] = []
@@ -77,7 +79,7 @@ package struct HoldWindow: Equatable, Sendable {
     /// Records that the current server answers pings and writes only after the leader has learned of them. This also
     /// applies to the earlier replies on this connection.
     package mutating func confirmed() {
-        isConfirming = true
+        (isConfirming, wasEverConfirmed) = (true, true)
         for request in unreported { proved(sentAt: request.sentAt) }
         unreported = []
     }

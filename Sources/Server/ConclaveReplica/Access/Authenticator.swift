@@ -83,9 +83,12 @@ struct Authenticator: Sendable {
 
     /// Ends a connection that asks for something without an identity that the server demands.
     mutating func refuseUnauthenticated(_ request: Request, _ connections: inout ConnectionTable) {
-        let schemes = options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
         connections.reply(to: request, .saslRequired, zxid: .zero)
-        turnAway(request.slot, "it has no identity of the scheme \(schemes)", &connections)
+        turnAway(request.slot, missingIdentity, &connections)
+    }
+
+    private var missingIdentity: String {
+        "it has no identity of the scheme " + options.access.requiredSchemes.map(\.rawValue).joined(separator: " or ")
     }
 
     /// When a connection may take over an existing session.
@@ -93,12 +96,13 @@ struct Authenticator: Sendable {
 
     /// Decides when a connection may take over an existing session. A required certificate cannot be supplied later, so
     /// a connection that has no other way to authenticate is closed.
-    mutating func takeover(by slot: Int, _ connections: inout ConnectionTable) -> Takeover {
+    mutating func takeover(by slot: Int, announcesNoLogin: Bool, _ connections: inout ConnectionTable) -> Takeover {
         // Waiting for a digest would keep nobody out, because that scheme accepts any password. It would also be
         // unsafe, because a client without SASL trusts its locks again as soon as it has the connect response.
         if connections[slot].credentials.isAdmitted || options.access.requiredSchemes.contains(.digest) { return .now }
-        if options.access.requiredSchemes.contains(.sasl) { return .afterLogin }
-        turnAway(slot, "it has no identity of the scheme x509", &connections)
+        // For the same reason, a client that will not log in must get no response.
+        if options.access.requiredSchemes.contains(.sasl), !announcesNoLogin { return .afterLogin }
+        turnAway(slot, missingIdentity, &connections)
         return .never
     }
 

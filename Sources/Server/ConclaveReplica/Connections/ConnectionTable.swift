@@ -239,10 +239,9 @@ struct ConnectionTable: Sendable {
     }
 
     private mutating func respond(with session: SessionID, isReadOnly: Bool, _ slot: Int) {
-        var response = ConnectResponse(
+        let response = ConnectResponse(
             timeoutMilliseconds: slots[slot].sessionTimeoutMilliseconds, session: session,
             password: SessionPassword.make(for: session), readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil)
-        response.awaitsLogin = slots[slot].isLoggingIn
         respond(response, slot)
     }
 

@@ -1,0 +1,19 @@
+import ConclaveWire
+import Testing
+
+struct LoginAnnouncementTests {
+    @Test(
+        "A client announces that it has no login only after it has met one of Conclave's servers",
+        arguments: [true, false])
+    func announcement(isConclave: Bool) throws {
+        var conversation = try Conversation()
+        conversation.establish()
+        conversation.confirm(isConclave)
+        for _ in 1...2 {
+            let request = conversation.reconnect()
+            #expect(request?.announcesNoLogin == isConclave)
+            conversation.accept()
+            _ = (conversation.actions(), conversation.requests())
+        }
+    }
+}

@@ -10,43 +10,39 @@ x-server: &server
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-
-x-environment: &environment
-  ZOO_SERVERS: >-
-    server.1=conclave1:2888:3888;2181
-    server.2=conclave2:2888:3888;2181
-    server.3=conclave3:2888:3888;2181
-  # Without this setting, the image keeps every snapshot and log. The unit is hours.
-  ZOO_AUTOPURGE_PURGEINTERVAL: "1"
+  environment:
+    # The host conclave-0 is server 1. With "ordinal", empty servers bootstrap an ensemble only if all are running.
+    # With numeric ids, two servers that had lost their volumes would serve an empty tree while the third was down.
+    CONCLAVE_MY_ID: ordinal
+    ZOO_SERVERS: >-
+      server.1=conclave-0:2888:3888;2181
+      server.2=conclave-1:2888:3888;2181
+      server.3=conclave-2:2888:3888;2181
+    # The admin commands list sessions and paths without a login, so other containers must not reach them.
+    CONCLAVE_CFG_ADMIN_SERVER_ADDRESS: 127.0.0.1
 
 # The ports are published on the loopback address only, because they have neither TLS nor authentication.
 services:
-  conclave1:
+  conclave-0:
     <<: *server
-    environment:
-      <<: *environment
-      CONCLAVE_MY_ID: "1"
+    hostname: conclave-0
     ports: ["127.0.0.1:2181:2181"]
-    volumes: ["data1:/data", "datalog1:/datalog"]
-  conclave2:
+    volumes: ["data-0:/data", "datalog-0:/datalog"]
+  conclave-1:
     <<: *server
-    environment:
-      <<: *environment
-      CONCLAVE_MY_ID: "2"
+    hostname: conclave-1
     ports: ["127.0.0.1:2182:2181"]
-    volumes: ["data2:/data", "datalog2:/datalog"]
-  conclave3:
+    volumes: ["data-1:/data", "datalog-1:/datalog"]
+  conclave-2:
     <<: *server
-    environment:
-      <<: *environment
-      CONCLAVE_MY_ID: "3"
+    hostname: conclave-2
     ports: ["127.0.0.1:2183:2181"]
-    volumes: ["data3:/data", "datalog3:/datalog"]
+    volumes: ["data-2:/data", "datalog-2:/datalog"]
 
 volumes:
-  data1:
-  data2:
-  data3:
-  datalog1:
-  datalog2:
-  datalog3:
+  data-0:
+  data-1:
+  data-2:
+  datalog-0:
+  datalog-1:
+  datalog-2:

@@ -13,6 +13,13 @@ print_logs() {
 state() { docker inspect --format "{{.State.$1}}" "$2"; }
 client() { ./conclave shell --connect-timeout 60s --session-timeout 40s "$@"; }
 
+# Prints the response of a container's admin port to a request from outside the container.
+ask_admin_port() {
+    local address
+    address=$(docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$1")
+    timeout 60 bash -c "exec 3<>/dev/tcp/$address/8080 && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && cat <&3"
+}
+
 # Replaces the container `conclave` by one with the given options of `docker run`.
 replace_container() {
     docker rm --force --volumes conclave >/dev/null
@@ -31,6 +38,7 @@ eventually prints healthy state Health.Status conclave
 prints 1000 stat --format %u "/proc/$(state Pid conclave)"
 docker cp conclave:/usr/local/bin/conclave .
 client create /kept value
+exits_with 0 "HTTP/1.1 200" ask_admin_port conclave
 
 scenario "The image has the time zones that schedules need"
 prints 2027-07-01T03:00:00+02:00 docker exec conclave \
@@ -78,20 +86,39 @@ prints "" sh -c './docker-compose config --quiet 2>&1'
 from_manual "docker compose"
 client create /shared value
 for port in 2182 2183; do eventually prints value client --server 127.0.0.1:$port get /shared; done
+exits_with 1 "Connection refused" ask_admin_port conclave-conclave-0-1
 
 scenario "Docker restarts a killed member"
-kill -KILL "$(state Pid conclave-conclave3-1)"
-eventually prints 1 docker inspect --format '{{.RestartCount}}' conclave-conclave3-1
+kill -KILL "$(state Pid conclave-conclave-2-1)"
+eventually prints 1 docker inspect --format '{{.RestartCount}}' conclave-conclave-2-1
 eventually prints value client --server 127.0.0.1:2183 get /shared
 
 scenario "A member without a quorum becomes unhealthy"
-docker compose --progress quiet stop conclave2 conclave3
-eventually prints unhealthy state Health.Status conclave-conclave1-1
-exits_with 1 '"serving" : false' docker exec conclave-conclave1-1 health-check
+docker compose --progress quiet stop conclave-1 conclave-2
+eventually prints unhealthy state Health.Status conclave-conclave-0-1
+exits_with 1 '"serving" : false' docker exec conclave-conclave-0-1 health-check
 # The Prometheus port is closed here, so this call asks the client port.
-eventually exits_with 1 looking docker exec conclave-conclave1-1 health-check 7000
+eventually exits_with 1 looking docker exec conclave-conclave-0-1 health-check 7000
 
 scenario "The ensemble keeps its data when all containers are replaced"
 docker compose --progress quiet down
 from_manual "docker compose"
 prints value client get /shared
+
+scenario "Two members that lose their volumes while the third is down start no empty ensemble"
+docker compose --progress quiet down
+docker volume rm conclave_{data,datalog}-{0,1}
+docker compose --progress quiet up --detach conclave-0 conclave-1
+for member in 0 1; do eventually exits_with 1 "no leader" docker exec conclave-conclave-$member-1 health-check; done
+# This is enough time for an election.
+sleep 20
+exits_with 1 "no leader" docker exec conclave-conclave-0-1 health-check
+
+scenario "After accept-loss, the empty members fetch the data from the third"
+docker compose --progress quiet up --detach conclave-2
+for member in 0 1; do
+    eventually exits_with 1 "waiting for its data" docker exec conclave-conclave-$member-1 health-check
+done
+from_manual "docker exec"
+from_manual "docker restart"
+for port in 2181 2182 2183; do eventually prints value client --server 127.0.0.1:$port get /shared; done

@@ -21,6 +21,8 @@ from .kube_control_plane import PREFIX
 from .kube_files import DEPLOYMENT
 
 DEFINITIONS = "Define the shell functions for this page."
+#: The shell or printf would change this password if a command of the page did not quote it.
+PASSWORD = "50%s of $HOME's"
 
 
 def procedures():
@@ -45,7 +47,7 @@ class Terminal:
         self._environment = {"PATH": f"{programs}:{os.environ['PATH']}", "HOME": self.folder, "KUBECONFIG": kubeconfig}
 
     def start(self, commands):
-        script = f"{procedures()[DEFINITIONS]}variant={self.variant}\n{commands}"
+        script = f"{procedures()[DEFINITIONS]}variant={self.variant} password={shlex.quote(PASSWORD)}\n{commands}"
         return spawn(["bash", "-euo", "pipefail", "-c", script], cwd=self.folder, env=self._environment, text=True,
                      stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

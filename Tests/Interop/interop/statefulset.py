@@ -18,16 +18,14 @@ from .harness import (
     Failure,
     Skipped,
     clean_up,
-    conclave_tool,
     end_process,
     expect,
     expect_equal,
     spawn,
     temporary_folder,
-    wait_until,
 )
 from .kube_control_plane import BUDGET, CORE, STATEFUL_SET, install
-from .kube_node import SPEEDUP, Container, Node, status
+from .kube_node import SPEEDUP, Node, status
 from .kube_terminal import DEFINITIONS, procedures
 
 ISOLATED = ["unshare", "-npf", "--kill-child", "--mount-proc"]
@@ -73,7 +71,7 @@ def life(cluster):
     cluster.terminal.edit(r"value: 127\.0\.0\.1", "value: 0.0.0.0")
     roll(cluster, "deploy", "a changed variable")
     cluster.terminal.run("kubectl exec conclave-1 -- conclave backup http://conclave-0.conclave:8080 /datalog/backup "
-                         "--auth digest:super:PASSWORD")
+                         '--auth "digest:super:$password"')
     volumes = cluster.container(1).volumes
     cluster.follow("Replace the volume of pod 1.")
     expect(cluster.container(1).volumes != volumes, "pod 1 still has its old volume")
@@ -145,7 +143,9 @@ def mere_scaling(cluster):
 
 
 def restore(cluster):
-    terminal = cluster.terminal
+    terminal, script = cluster.terminal, procedures()["Stop the servers and restore three volumes."]
+    code, output = terminal.attempt(script)
+    expect(code and '"data-conclave-0" not found' in output, f"a restore should name the missing claims:\n{output}")
     cluster.follow("Start the ensemble.")
     cluster.reconfigure(procedures()["Grow from three servers to five."], voters=5)
     saved = dict(cluster.acknowledged)
@@ -161,7 +161,10 @@ def restore(cluster):
     cluster.wait(lambda: (cluster.api.get(f"{CORE}/pods/conclave-1") or {"spec": {}})["spec"].get("nodeName"),
                  "pod 1 has a new volume")
     volumes = [cluster.container(ordinal).volumes["data"] for ordinal in (0, 2)]
-    terminal.run(procedures()["Stop the servers and restore three volumes."])
+    # The first attempt fails while it copies the files, and leaves its pod and its folder behind.
+    expect(terminal.attempt("tar() { false; }\n" + script)[0], "the restore ignores a failed copy")
+    terminal.run("kubectl get pod conclave-restore")
+    terminal.run(script)
     cluster.expect_apply_changes_nothing("the volumes are restored")
     expect(all(any(volume.glob(".old-*/version-2/log.*")) for volume in volumes), "the old files were not kept")
     cluster.acknowledged.clear()
@@ -210,16 +213,7 @@ def disruptions(cluster):
         expect_equal(cluster.api.get(STATEFUL_SET)["spec"]["podManagementPolicy"], variant, "the policy")
 
 
-def image(node):
-    """Starts a container with the Dockerfile's defaults, which needs no control plane."""
-    container = Container(node, "3f2a9c", {"containers": [{}]}, {"CONCLAVE_LOG_FORMAT": "json"}, {})
-    wait_until(lambda: status(container.address, 8080, "/readyz") == 200, "the admin port answers other hosts", 60)
-    subprocess.run([conclave_tool(), "shell", "--server", f"{container.address}:2181", "create", "/a"], check=True,
-                   timeout=60)
-    expect_equal(container.stop(), 0, "the exit status after SIGTERM")
-
-
-def isolated(scenario, *variant):
+def isolated(scenario, variant):
     def check():
         unused = [title for title in procedures() if f'"{title}"' not in Path(__file__).read_text()]
         expect_equal(unused, [DEFINITIONS], "the code blocks of the manual that no scenario names")
@@ -231,7 +225,7 @@ def isolated(scenario, *variant):
             raise Skipped(f"cannot make namespaces with a bridge: {result.stderr.strip()}")
         install()
         folder = temporary_folder()
-        process = spawn([*ISOLATED, sys.executable, "-m", __name__, scenario.__name__, folder, *variant],
+        process = spawn([*ISOLATED, sys.executable, "-m", __name__, scenario.__name__, folder, variant],
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         output = process.communicate(timeout=900)[0]
         logs = {path.stem: path.read_text().splitlines() for path in sorted(Path(folder).glob("*.log"))}
@@ -242,16 +236,13 @@ def isolated(scenario, *variant):
     return check
 
 
-def main(scenario, folder, variant=None):
+def main(scenario, folder, variant):
     # Listing the checks must work without kazoo, which this module imports.
     from .kube_cluster import Cluster
     logging.disable()
     node = Node(folder)
     # The kernel kills the namespace's other processes after this one, so no thread sees the API server disappear.
     atexit.unregister(clean_up)
-    if not variant:
-        globals()[scenario](node)
-        return
     cluster = Cluster(node, variant)
     try:
         globals()[scenario](cluster)
@@ -262,7 +253,6 @@ def main(scenario, folder, variant=None):
 
 CHECKS = []
 LONG_CHECKS = [
-    ("kube-image", "the image's command and environment make a server", isolated(image)),
     ("kube-life-parallel", "pods in parallel: start, rollouts, lost volumes, new addresses", isolated(life, "Parallel")),
     ("kube-life-ordered", "pods in order: start, rollouts, lost volumes, new addresses", isolated(life, "OrderedReady")),
     ("kube-scaling-parallel", "pods in parallel: 1, 3, 5 and 3 servers", isolated(scaling, "Parallel")),

@@ -37,6 +37,16 @@ groups:
           summary: The server cannot be scraped.
           description: "{{ $labels.instance }}: Check its process and the end of its log."
 
+      # systemd, Docker and Kubernetes can restart a crashed server too quickly for ConclaveServerDown to fire.
+      - alert: ConclaveFrequentRestarts
+        expr: |
+          changes(process_start_time_seconds{job=~".*conclave.*"}[30m]) > 4
+        labels:
+          severity: warning
+        annotations:
+          summary: The server restarted more than four times in 30 minutes.
+          description: "{{ $labels.instance }}: Read the log of its previous run, and check whether it ran out of memory."
+
       - alert: ConclaveNotServing
         expr: |
           conclave_serving{job=~".*conclave.*"} == 0

@@ -59,6 +59,7 @@ def threshold(alert, minute, metric, beyond, within, labels=FIRST, **other_metri
 
 THRESHOLDS = [
     *threshold("ServerDown", 5, "up", "0x40", "0x4 1x35", conclave_serving="_"),
+    *threshold("FrequentRestarts", 24, "process_start_time_seconds", "0x19 60+60x20", "0x19 60+60x3 240x16"),
     *threshold("NotServing", 5, "conclave_serving", "0x40", "0x4 1x35", conclave_healing="0x40"),
     *threshold("HealingStuck", 10, "conclave_healing", "1x40", "1x9 0x30", conclave_serving="0x9 1x30"),
     *threshold("VoterMissing", 10, "synced_followers", "1x40", "1x9 2x30", MAIN, quorum_size="3x40"),
@@ -90,6 +91,9 @@ VANISHES = "1x9 stale"
 SCENARIOS = [
     Case("the quorum is lost for four minutes", pods(0, 1, 2, conclave_serving="1x9 0x3 1x26"),
          [Firing("NoLeader", MAIN, 11, 13)]),
+    Case("a server crashes every three minutes, but is never down for long",
+         server(up="1 1 0 " * 14, process_start_time_seconds=" ".join(f"{180 * run}x1 stale" for run in range(14)))
+         + pods(1, 2), [Firing("FrequentRestarts", FIRST, 15)]),
     Case("a scrape coincides with an election", pods(0, 1, 2, conclave_serving="1x9 0 1x29"), []),
     Case("a static target without the optional labels is down",
          server({"job": "my-conclave", "instance": "zk"}, up="1x9 0x30", conclave_serving=VANISHES),

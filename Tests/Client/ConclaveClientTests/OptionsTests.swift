@@ -34,6 +34,7 @@ struct OptionsTests {
         // Released initialisers keep their signatures.
         options.sessionFile = "/run/shop/session"
         options.pingsOften = true
+        options.isLocalServerServing = { true }
         let (plain, chosen) = (Mirror(reflecting: Options()), Mirror(reflecting: options))
         #expect(plain.children.count == chosen.children.count)
         for (one, other) in zip(plain.children, chosen.children) {

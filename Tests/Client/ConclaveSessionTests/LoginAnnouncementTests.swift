@@ -1,5 +1,7 @@
+import ConclaveCore
 import ConclaveWire
 import Testing
+import WireFixtures
 
 struct LoginAnnouncementTests {
     @Test(
@@ -8,6 +10,8 @@ struct LoginAnnouncementTests {
     func announcement(isConclave: Bool) throws {
         var conversation = try Conversation()
         conversation.establish()
+        try conversation.submit(.delete(path: "/a", version: -1))
+        conversation.reply(try #require(conversation.requests().first).xid)
         conversation.confirm(isConclave)
         for _ in 1...2 {
             let request = conversation.reconnect()

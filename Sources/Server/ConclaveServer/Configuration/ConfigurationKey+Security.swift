@@ -156,13 +156,13 @@ extension ConfigurationKey {
             "allowSaslFailedClients", .flag(\.security.keepsFailedClients), "`false`",
             "a client whose login fails continues without an identity, unless SASL is required"),
         .property(
-            "security.auth_to_local", .optionalText(\.security.principalRules), "`DEFAULT`",
+            "security.auth_to_local", .optionalText(\.security.principals.rules), "`DEFAULT`",
             "the rules that map a Kerberos principal to a short name"),
         .property(
-            "kerberos.removeHostFromPrincipal", .flag(\.security.removesHost), "`false`",
+            "kerberos.removeHostFromPrincipal", .flag(\.security.principals.removesHost), "`false`",
             "remove `/HOST` from a Kerberos identity"),
         .property(
-            "kerberos.removeRealmFromPrincipal", .flag(\.security.removesRealm), "`false`",
+            "kerberos.removeRealmFromPrincipal", .flag(\.security.principals.removesRealm), "`false`",
             "remove `@REALM` from a Kerberos identity"),
     ]
 

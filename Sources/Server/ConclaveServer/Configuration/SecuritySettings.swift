@@ -29,9 +29,7 @@ struct SecuritySettings: Sendable {
     var superPassword: String?
     var superUsers: [String] = []
     var keepsFailedClients = false
-    var principalRules: String?
-    var removesHost = false
-    var removesRealm = false
+    var principals = PrincipalSettings()
 
     /// The authentication schemes that `authProvider.N` lines enable.
     var schemes: [Scheme] = []
@@ -52,6 +50,13 @@ struct SecuritySettings: Sendable {
         guard enforces else { return [] }
         return TLSKeys.list(enforcedSchemes).map(Scheme.init(rawValue:))
     }
+}
+
+/// The settings that turn a Kerberos principal into the name that ACLs use.
+struct PrincipalSettings: Sendable {
+    var rules: String?
+    var removesHost = false
+    var removesRealm = false
 }
 
 /// The TLS and SASL settings for connections between the servers of an ensemble.

@@ -81,8 +81,8 @@ struct ServerSecurity: Sendable {
         let names: KerberosNames
         do {
             names = try KerberosNames(
-                rules: settings.principalRules ?? "DEFAULT", removesHost: settings.removesHost,
-                removesRealm: settings.removesRealm)
+                rules: settings.principals.rules ?? "DEFAULT", removesHost: settings.principals.removesHost,
+                removesRealm: settings.principals.removesRealm)
         } catch {
             throw KeyProblem("security.auth_to_local", error.description)
         }

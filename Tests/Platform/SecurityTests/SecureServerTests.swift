@@ -193,7 +193,7 @@ struct SecureServerTests {
     func tool() async throws {
         let keys = folder.path + "/keys"
         var environment = ["CONCLAVE_TLS_CA": keys + "/ca.pem", "CONCLAVE_TLS_CERT": keys + "/client-admin.pem"]
-        func run(_ words: String...) async -> (Int32, String) {
+        nonisolated(nonsending) func run(_ words: String...) async -> (Int32, String) {
             let output = MemorySink()
             let context = ToolContext(console: Console(output: output, errors: MemorySink()), environment: environment)
             return (await Tool(context: context).run(words), output.take())

@@ -38,6 +38,13 @@ extension [UInt8] {
                 written = try unsafe fill(UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: capacity))
             }
         }
+        #elseif DEBUG
+        // Without optimisation, the zeroing below takes about a second for each megabyte, which can time out a session.
+        let scratch = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: capacity)
+        // SAFETY: The buffer was allocated above, and does not leave this function.
+        defer { unsafe scratch.deallocate() }
+        // SAFETY: Only the bytes that `fill` has written are copied.
+        try unsafe append(contentsOf: scratch.extracting(..<fill(UnsafeMutableRawBufferPointer(scratch))))
         #else
         // Swift 6.2 cannot append uninitialised memory, so the new bytes are zeroed first.
         let start = count

@@ -13,7 +13,7 @@ JOBS = min(2, len(os.sched_getaffinity(0)))
 
 def covered(sdk: SDK, package: Package) -> list[str]:
     """Tests and benchmarks need all of Foundation, which has a stand-in only for macOS."""
-    modules = package.modules.values() if sdk.system.name == "macos" else package.closure(["conclave", "RecipesTesting"])
+    modules = package.modules.values() if sdk.system.name == "macos" else package.closure(["conclave", "RecipesEmbedded", "RecipesTesting"])
     return [module.name for module in modules]
 
 

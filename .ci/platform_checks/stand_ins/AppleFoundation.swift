@@ -184,6 +184,7 @@ public class ProcessInfo: @unchecked Sendable {
     public static var processInfo: ProcessInfo { fatalError() }
     public var environment: [String: String] { fatalError() }
     public var processIdentifier: Int32 { fatalError() }
+    public var processorCount: Int { fatalError() }
     public var activeProcessorCount: Int { fatalError() }
 }
 

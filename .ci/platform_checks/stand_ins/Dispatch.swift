@@ -17,6 +17,7 @@ public enum DispatchTimeoutResult: Sendable { case success, timedOut }
 
 public struct DispatchTime: Sendable {
     public static func now() -> DispatchTime { fatalError() }
+    public var uptimeNanoseconds: UInt64 { fatalError() }
 }
 
 public func + (_: DispatchTime, _: Double) -> DispatchTime { fatalError() }

@@ -11,8 +11,9 @@ struct DataDirectory: Sendable {
     let hasHostedMember: Bool
     /// Whether that member has ever led or followed.
     let hasJoinedEnsemble: Bool
-    /// The client's session file. It is `nil` if the file cannot be used, because a failed disk must not stop the client.
+    /// The client's session file, or `nil` if the file cannot be used. A failed disk must not stop the client.
     private(set) var sessionFile: String?
+    /// The message to log if the session file cannot be used.
     private(set) var warning: String?
 
     /// Creates and examines the directory on a thread of its own, so that the wait for a stalled disk can be cancelled.

@@ -1,14 +1,14 @@
 import BenchmarkKit
 
-/// Servers that end or stand still while clients write.
+/// Cases in which a server is killed or hangs while clients write.
 extension BenchCase {
     static var failures: [BenchCase] { gaps + ownClients }
 
     private static var gaps: [BenchCase] {
         [
-            ("leader-killed", "SIGKILL of the leader: the longest gap between acknowledged writes", true),
-            ("leader-stopped", "SIGSTOP of the leader: the longest gap", false),
-            ("follower-killed", "SIGKILL of a follower, and its return: the longest gap", false),
+            ("leader-killed", "longest pause in writes when the leader is killed", true),
+            ("leader-stopped", "longest pause in writes when the leader hangs (SIGSTOP)", false),
+            ("follower-killed", "longest pause in writes when a follower is killed and restarted", false),
         ].map { name, text, isQuick in
             BenchCase(
                 name: name, section: .failures, text: text, unit: "ms", moreIsBetter: false, isQuick: isQuick,
@@ -23,7 +23,7 @@ extension BenchCase {
         StrandedClients.Role.allCases.map { role in
             BenchCase(
                 name: "\(role.rawValue)-stopped-own", section: .failures,
-                text: "SIGSTOP of the \(role.rawValue): until its own clients have their next write acknowledged",
+                text: "time until the clients of a hung \(role.rawValue) can write again",
                 unit: "ms", moreIsBetter: false, isQuick: false, needsOwnServers: true
             ) { target in
                 try await StrandedClients(target, of: role).run()

@@ -9,7 +9,7 @@ extension BenchCase {
             BenchCase(
                 name: "start-\(nodes)", section: .recovery,
                 text:
-                    "a server with \(ResultText.grouped(nodes)) nodes is shut down: from its start to the first acknowledged write",
+                    "time to start with \(ResultText.grouped(nodes)) nodes after a shutdown and acknowledge a write",
                 unit: "ms", moreIsBetter: false, isQuick: false, needsOwnServers: true, roundsAtMost: 1
             ) { target in
                 try await target.withFreshServers(1) { try restart($0, nodes: nodes) { $0.stop() } }
@@ -24,14 +24,14 @@ extension BenchCase {
             BenchCase(
                 name: "restart-\(nodes)", section: .recovery,
                 text:
-                    "a server with \(ResultText.grouped(nodes)) nodes is killed: from its start to the first acknowledged write",
+                    "time to start with \(ResultText.grouped(nodes)) nodes after a crash and acknowledge a write",
                 unit: "ms", moreIsBetter: false, isQuick: true, needsOwnServers: true, roundsAtMost: 1
             ) { target in
                 try await target.withFreshServers(1) { try restart($0, nodes: nodes) { $0.signal(SIGKILL, 0) } }
             },
             BenchCase(
                 name: "catch-up-diff", section: .recovery,
-                text: "a killed follower of three has missed \(missed) writes: from its start until it serves them",
+                text: "time for a killed follower to restart and catch up on \(missed) writes",
                 unit: "ms", moreIsBetter: false, isQuick: true, needsOwnServers: true, roundsAtMost: 1
             ) { target in
                 try await target.withFreshServers(3) { try catchUp($0, nodes: followed, losesHistory: false) }
@@ -39,7 +39,7 @@ extension BenchCase {
             BenchCase(
                 name: "catch-up-snapshot", section: .recovery,
                 text:
-                    "a follower has lost its disk, the others have \(ResultText.grouped(followed)) nodes: from its start until it serves",
+                    "time for a follower to start with an empty disk and receive \(ResultText.grouped(followed)) nodes",
                 unit: "ms", moreIsBetter: false, isQuick: true, needsOwnServers: true, roundsAtMost: 1
             ) { target in
                 try await target.withFreshServers(3) { try catchUp($0, nodes: followed, losesHistory: true) }

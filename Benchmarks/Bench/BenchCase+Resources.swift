@@ -17,7 +17,7 @@ extension BenchCase {
                 return (nodes, nil)
             },
             memory(
-                "memory-watch", "resident memory for each of \(ResultText.grouped(watches)) watches, 5,000 a session"
+                "memory-watch", "resident memory for each of \(ResultText.grouped(watches)) watches, 5,000 per session"
             ) { target in
                 let fill = WatchFill(engine: try target.engine(), perSession: 5_000)
                 try fill.run(watches)

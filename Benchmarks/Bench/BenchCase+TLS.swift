@@ -10,7 +10,7 @@ extension BenchCase {
         guard arguments.withTLS else { return [] }
         return Catalogue.all.filter { encryptedLoads.contains($0.name) }.map { entry in
             BenchCase(
-                name: entry.name + "-tls", section: .operations, text: entry.text + "; with TLS at Conclave only",
+                name: entry.name + "-tls", section: .operations, text: entry.text + " (Conclave uses TLS)",
                 unit: "/s",
                 moreIsBetter: true, isQuick: true, needsOwnServers: true
             ) { target in

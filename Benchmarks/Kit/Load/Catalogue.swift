@@ -7,10 +7,10 @@ package enum Catalogue {
     }
 
     package static let all: [Entry] = [
-        entry("get-1x1", "getData awaited") { GetWorkload(connections: 1, depth: 1) },
-        entry("latest-1x1", "a strong read awaited: sync and getData") { LatestWorkload() },
-        entry("set-1x1", "setData awaited") { SetWorkload(connections: 1, depth: 1) },
-        entry("create-1x1", "create awaited") { CreateWorkload(connections: 1, depth: 1) },
+        entry("get-1x1", "getData, one at a time") { GetWorkload(connections: 1, depth: 1) },
+        entry("latest-1x1", "strong reads (sync and getData), one at a time") { LatestWorkload() },
+        entry("set-1x1", "setData, one at a time") { SetWorkload(connections: 1, depth: 1) },
+        entry("create-1x1", "create, one at a time") { CreateWorkload(connections: 1, depth: 1) },
         entry("get-8x64", "getData, 8 connections with 64 in flight each") { GetWorkload(connections: 8, depth: 64) },
         entry("set-8x64", "setData, 8 connections with 64 in flight each") { SetWorkload(connections: 8, depth: 64) },
         entry("create-8x64", "create, 8 connections with 64 in flight each") {
@@ -19,7 +19,9 @@ package enum Catalogue {
         entry("exists-8x64", "exists, 8 connections with 64 in flight each") {
             ExistsWorkload(connections: 8, depth: 64)
         },
-        entry("set-64x1", "setData awaited on 64 connections") { SetWorkload(connections: 64, depth: 1) },
+        entry("set-64x1", "setData, one at a time on each of 64 connections") {
+            SetWorkload(connections: 64, depth: 1)
+        },
         entry("set-1k-8x64", "setData of 1 KiB, 8 connections with 64 in flight each") {
             SetWorkload(connections: 8, depth: 64, bytes: 1_024)
         },
@@ -42,11 +44,11 @@ package enum Catalogue {
             try SessionChurn(engine: $0, atOnce: 64).run()
         },
         Entry(
-            name: "fanout-1000", text: "one setData heard by 1,000 connections; time from the write to the last event"
+            name: "fanout-1000", text: "time from a write until all 1,000 watching connections are notified"
         ) {
             try FanOut(engine: $0, watchers: 1000).run()
         },
-        Entry(name: "notify-1", text: "one setData heard by one other connection; time from the write to the event") {
+        Entry(name: "notify-1", text: "time from a write until one watching connection is notified") {
             try FanOut(engine: $0, watchers: 1).run()
         },
     ]
@@ -100,7 +102,7 @@ package enum Catalogue {
     }
 
     package static let widths: [Entry] = [8, 64, 512].map { connections in
-        entry("set-width-\(connections)", "setData awaited on \(connections) connections") {
+        entry("set-width-\(connections)", "setData, one at a time on each of \(connections) connections") {
             SetWorkload(connections: connections, depth: 1)
         }
     }

@@ -41,7 +41,7 @@ extension RecipeMeasurement {
 
     /// What people do without agreements. Who dies between the writes leaves them half done.
     private static func lockedWrites(_ name: String, coordinators: Int) -> RecipeMeasurement {
-        RecipeMeasurement(name: name, text: "a lock around three writes, wanted by \(coordinators) at a time") {
+        RecipeMeasurement(name: name, text: "a lock around three writes, at a concurrency of \(coordinators)") {
             environment in
             try await environment.withClients(coordinators) { clients in
                 let paths = parties.map { environment.folder + "/" + $0 }

@@ -4,7 +4,7 @@ import Recipes
 extension RecipeMeasurement {
     static let schedules: [RecipeMeasurement] = [
         RecipeMeasurement(
-            name: "schedule", text: "one of three schedulers runs a job: from its due time, by this machine's clock",
+            name: "schedule", text: "delay from a job's due time until one of three schedulers starts it",
             unit: .milliseconds
         ) { environment in
             try await environment.withClients(3) { clients in

@@ -308,7 +308,9 @@ struct Member: Sendable {
         if data.needsHistory {
             elector.awaitHistory()
             let text =
-                "this server has given up its copy, and waits for a voter that has data. If no server has any, stop this one and run: "
+                "this server has given up its copy, and waits for a voter that has data. If no server has any, "
+                + "stop this one. If it is embedded in a service, follow docs/Embedding.md#recover-from-lost-volumes; "
+                + "otherwise run: "
             actions.log(.warning, text + data.acceptLossCommand)
         }
     }

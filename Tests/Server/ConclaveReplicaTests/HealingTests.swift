@@ -40,6 +40,7 @@ struct HealingTests {
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
         #expect(ring.hasSaid(victim, "conclave data accept-loss '/data'"))
+        #expect(ring.hasSaid(victim, "docs/Embedding.md#recover-from-lost-volumes"))
 
         ring.heal()
         ring.advance(milliseconds: 5_000)

@@ -46,7 +46,7 @@ struct ReserveTests {
         for index in 0..<200 { try client.create("/n\(index)") }
         await server.stop()
         // Once under way and once at the end, when one is written for a quick start.
-        #expect(warnings.texts.filter { $0.contains("waits for room") }.count == 2, "\(warnings.texts)")
+        #expect(warnings.texts.filter { $0.contains("postponed a snapshot") }.count == 2, "\(warnings.texts)")
         func snapshots() throws -> [String] {
             try FileManager.default.contentsOfDirectory(atPath: directory + "/version-2")
                 .filter { $0.hasPrefix("snapshot.") }

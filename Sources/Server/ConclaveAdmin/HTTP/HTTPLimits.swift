@@ -11,7 +11,7 @@ package enum HTTPLimits {
         reason: "Idle browsers must not block health probes.")
 
     static let idleTime = Limit(
-        "wait for a request, or for an answer to be read", 30, .seconds, setting: "admin.idleTimeout",
+        "idle time of an HTTP connection", 30, .seconds, setting: "admin.idleTimeout",
         beyond: "The server closes the connection.", reason: "Apache's default.")
 
     static let listed = Limit(
@@ -36,7 +36,7 @@ package enum HTTPLimits {
         reason: "Each uses one of the server's file descriptors.")
 
     package static let fileAnswerTime = Limit(
-        "wait of a backup for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
+        "time that a backup waits for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
         reason: "An unresponsive connection must not stall a backup unnoticed.")
 
     static let data = Limit(
@@ -55,7 +55,7 @@ package enum HTTPLimits {
 
     static let waits = Limit(
         "holders and waiters in the console's search for deadlocks", 2_000, .nodes,
-        beyond: "The console says that it has left some out.", reason: "Clients wait while it follows the chains.")
+        beyond: "The console says that it has left some out.", reason: "Clients wait while the search runs.")
 
     static let retriedLetters = Limit(
         "dead letters that the console retries at once", 100, .items, beyond: "The console offers only the oldest.",
@@ -63,7 +63,7 @@ package enum HTTPLimits {
 
     static let contenders = Limit(
         "contenders of one recipe that the console and metrics look at", 500, .nodes,
-        beyond: "The others count as waiting.", reason: "Clients wait while they are sorted.")
+        beyond: "Further contenders are counted as waiters.", reason: "Clients wait while they are sorted.")
 
     static let sessions = Limit(
         "connections of another server that the console asks for", 5_000, .connections,
@@ -72,7 +72,7 @@ package enum HTTPLimits {
 
     static let searches = Limit(
         "searches of the console that run at once", 16, .items, beyond: "Status 429. The page tries again.",
-        reason: "They share half a millisecond of each turn of the server's loop.")
+        reason: "All searches share half a millisecond of each iteration of the server's event loop.")
 
     /// The limits above, grouped for the generated page docs/Limits.md.
     package static let all: [(title: String, limits: [Limit])] = [

@@ -167,8 +167,10 @@ struct Healing: Sendable {
         if now >= nextAlert {
             nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
             return .alert(
-                "this server cannot recover its data: the other servers have no quorum without it. Start those that are down. If their data are "
-                    + "gone too, acknowledged writes may be lost. To go on without those, stop the server, run this and start it: "
+                "this server cannot recover its data: the other servers have no quorum without it. Start those "
+                    + "that are down. If their data is gone too, acknowledged writes may be lost. In that case, "
+                    + "follow docs/Embedding.md#recover-from-lost-volumes if this server is embedded in a service. "
+                    + "Otherwise, to accept the loss, stop the server, run this command and start it again: "
                     + acceptLossCommand)
         }
         guard now >= nextQuestion else { return nil }

@@ -157,7 +157,7 @@ struct Snapshotter: Sendable {
         case .postponed(let missing):
             let wait = replacesHistory ? rules.urgentRetryMilliseconds : rules.retryMilliseconds
             actions.log(
-                .warning, "low disk space: a snapshot waits for room and is tried again in \(wait / 1000) s: \(missing)"
+                .warning, "postponed a snapshot, and will try again in \(wait / 1000) s: \(missing)"
             )
             notBefore = now.advanced(byMilliseconds: wait)
             job?.isKept = false

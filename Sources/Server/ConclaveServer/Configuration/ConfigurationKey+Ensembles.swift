@@ -22,8 +22,8 @@ extension ConfigurationKey {
             "conclave.leaseTime", .property,
             .number(\.consensus.leaseMilliseconds.asInt, 0...1_000, unit: "milliseconds, 0 off"),
             "20 ms",
-            "leader lease: for how long a leader answers linearizable reads without asking its followers. An election can take this much "
-                + "longer; 0 to rely on no clock"),
+            "leader lease: for how long a leader answers linearizable reads without asking its followers. An "
+                + "election can take this much longer. 0 disables the lease, so that reads do not depend on clocks"),
         .file(
             "standaloneEnabled", .special(.standaloneEnabled), "`true`",
             "a single voter runs standalone, without leader election"),
@@ -35,7 +35,8 @@ extension ConfigurationKey {
             "dynamicConfigFile", .special(.dynamicFile), "none",
             "a file with the list of members; the servers set it themselves"),
         .member(
-            "peerType", .file, .special(.peerType), "none", "`participant` or `observer`; only checked against the list"
+            "peerType", .file, .special(.peerType), "none",
+            "`participant` or `observer`; the value is only checked against the `server.N` line"
         ),
         .member(
             "leaderServes", .property, .word("no", \.leaderServesClients, sets: false), "`yes`",
@@ -116,14 +117,14 @@ extension ConfigurationKey {
         .member(
             "leader.maxConcurrentSnapSyncs", .property,
             .number(\.consensus.concurrentSnapshotLimit, 1...int32, unit: "observers"),
-            "10", "observers that get a snapshot at the same time"),
+            "10", "how many observers may receive a snapshot at the same time"),
         .member(
             "leader.maxConcurrentDiffSyncs", .property,
             .number(\.consensus.concurrentDifferenceLimit, 1...int32, unit: "observers"),
-            "100", "observers that get missing transactions at the same time"),
+            "100", "how many observers may receive missing transactions at the same time"),
         .member(
             "jute.maxbuffer.extrasize", .property, .optionalNumber(\.extraPacketBytes, unit: "bytes"),
-            "`jute.maxbuffer`", "bytes that a packet between servers may have beyond the largest request"),
+            "`jute.maxbuffer`", "bytes by which a packet between servers may exceed the maximum request size"),
     ]
 }
 

@@ -28,11 +28,13 @@ extension ConfigurationKey {
             "the certificate identity of the super user, whom no ACL restricts"),
         .file(
             "conclave.x509Identity", .special(.security(.identity)), "`subject`",
-            "`uri`, `dns` or `email`: the first such subject alternative name (SAN) is a client's identity, if it has one"
+            "with `uri`, `dns` or `email`, a client's identity is the first subject alternative name (SAN) of "
+                + "that type, if its certificate has one"
         ),
         .file(
             "conclave.ignoreListedClientPort", .flag(\.security.ignoresListedPort), "`false`",
-            "only `clientPort` opens a plain port, not the line `server.N`. A [reconfiguration](Reconfiguration.md) can write it"
+            "ignore the client port in the `server.N` line, so that only `clientPort` opens a plaintext port. "
+                + "A [reconfiguration](Reconfiguration.md) can set this key"
         ),
         .property(
             "ssl.authProvider", .optionalText(\.security.certificateProvider), "`x509`",
@@ -144,7 +146,8 @@ extension ConfigurationKey {
             "the section of the login file that lists the clients' credentials"),
         .property(
             "authProvider.", .special(.security(.provider)), "none",
-            "Apache's class for `sasl` or `x509` allows that scheme in ACLs, even if no client can log in with it"),
+            "naming Apache's provider class for `sasl` or `x509` allows that scheme in ACLs, even if no "
+                + "client can log in with it"),
         .property(
             "superUser", .special(.security(.superUser)), "none",
             "the SASL name of the super user, whom no ACL restricts"),
@@ -195,7 +198,7 @@ extension ConfigurationKey {
             "require SASL; overrides the `enforce.auth` keys"),
         .file(
             "conclave.openNodes", .special(.security(.openNodes)), "`allow`",
-            "`allow`, `warn` of or `refuse` ACLs that give every client more than read access"),
+            "how to treat ACLs that give every client more than read access: `allow`, `warn` or `refuse`"),
         .file(
             "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
             "which clients may use the four-letter words that reveal sessions, paths, addresses or settings, or reset statistics"

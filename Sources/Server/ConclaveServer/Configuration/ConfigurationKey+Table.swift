@@ -45,13 +45,14 @@ extension ConfigurationKey {
     private static let sessions: [ConfigurationKey] = [
         .file(
             "tickTime", .number(\.tickTimeMilliseconds, 1...int32, unit: "milliseconds"), "3000 ms",
-            "the unit of session expiry and of the limits in ticks"),
+            "the length of a tick, the unit of session expiry and of timeouts such as `syncLimit`"),
         .file(
             "minSessionTimeout", .bound(\.minimumSessionTimeoutMilliseconds), "2 ticks",
             "the shortest timeout of a session that is created at this server"),
         .file(
             "maxSessionTimeout", .bound(\.maximumSessionTimeoutMilliseconds), "20 ticks",
-            "the longest session timeout. A session keeps its timeout at other servers and when the limits change"),
+            "the longest session timeout. A session keeps its timeout when it moves to another server or "
+                + "these limits change"),
         .property(
             "nio.sessionlessCnxnTimeout", .number(\.sessionlessTimeoutMilliseconds, 1...int32, unit: "milliseconds"),
             "10000 ms", "how long a connection may stay without a session"),
@@ -64,15 +65,15 @@ extension ConfigurationKey {
                 + "can lose them"),
         .property(
             "snapCount", .special(.snapshotEvery), "100000",
-            "transactions between two snapshots; at least 2. Unless this key or the next is set, a snapshot also "
-                + "waits until it shortens a restart by a third"),
+            "transactions between two snapshots; at least 2. Unless this key or `snapSizeLimitInKb` is set, "
+                + "the server postpones a snapshot until it would shorten a restart by a third"),
         .property(
             "snapSizeLimitInKb", .optionalKibibytes(\.snapshotEveryBytes), "4194304",
             "KiB of log between two snapshots; 0 for no limit"),
         .file(
             "autopurge.purgeInterval", .special(.purgeInterval), "after each snapshot",
-            "hours between removals of old files, or a number with `d`, `h`, `m` or `s`; 0 or less for never, "
-                + "Apache's default"),
+            "the interval between purges of old files, in hours or with the unit `d`, `h`, `m` or `s`. 0 or "
+                + "less disables purging, which is Apache's default"),
         .file(
             "autopurge.snapRetainCount", .special(.retainedSnapshots), "3",
             "the number of snapshots to keep; at least 3"),
@@ -84,7 +85,7 @@ extension ConfigurationKey {
             "the size in KiB at which a new log file begins"),
         .property(
             "maxBatchSize", .number(\.maximumBatchSize, 1...int32, unit: "requests"), "1000",
-            "requests that share one sync"),
+            "the maximum number of requests that share one disk sync"),
         .property(
             "fsync.warningthresholdms", .special(.slowSync), "1000 ms",
             "report a sync that takes longer; below 0 for never"),
@@ -109,7 +110,8 @@ extension ConfigurationKey {
             "the maximum number of client connections; 0 for as many as there are file descriptors"),
         .property(
             "globalOutstandingLimit", .limit(\.outstandingRequestLimit, unit: "requests"), "1000",
-            "requests in progress; beyond that, clients with unanswered requests wait, and only their pings are answered"
+            "the limit on requests in progress; above it, clients with unanswered requests wait, and only "
+                + "their pings are answered"
         ),
         .property(
             "request_throttle_max_requests", .limit(\.requestsInProgress, unit: "requests, 0 for no limit"), "0",
@@ -129,11 +131,11 @@ extension ConfigurationKey {
         .file(
             "conclave.maxWatchesPerConnection", .limit(\.maximumWatchesPerConnection, unit: "watches, 0 for no limit"),
             "0",
-            "paths that one connection may watch; 0 for as many as the next key allows"),
+            "paths that one connection may watch; 0 for as many as `conclave.maxWatchBytesPerConnection` allows"),
         .file(
             "conclave.maxWatchBytesPerConnection",
             .number(\.maximumWatchBytesPerConnection, 1024...largestMemory, unit: "bytes"), "268435456",
-            "memory for the watches of one connection; each counts its path and 200 bytes"),
+            "memory for the watches of one connection; a watch counts as the length of its path plus 200 bytes"),
         .file(
             "conclave.maxWatchBytes", .number(\.maximumWatchBytes, 1024...largestMemory, unit: "bytes"), "2147483648",
             "memory for all watches"),
@@ -143,7 +145,7 @@ extension ConfigurationKey {
         .file(
             "conclave.maxOutputBytesPerConnection",
             .number(\.maximumOutputBytesPerConnection, 65_536...int32, unit: "bytes"), "67108864",
-            "bytes of events that may wait for a client that does not read; then its connection is closed"),
+            "the maximum bytes of events queued for a client; above it, the server closes the connection"),
     ]
 
     private static let connecting: [ConfigurationKey] = [

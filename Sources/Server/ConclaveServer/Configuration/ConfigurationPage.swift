@@ -43,14 +43,16 @@ package enum ConfigurationPage {
         }
         lines += heading(withoutEffect)
         lines += [
-            "A server starts with these keys and warns of each, unless the value disables the feature, as `false` does.",
+            "A server accepts these keys but logs a warning for each, unless the value disables the feature, "
+                + "as `false` does.",
             "",
             "| Keys | What happens instead |", "|---|---|",
         ]
         lines += rows(of: ConfigurationKey.withoutEffect)
         lines += heading(otherNames)
         lines += [
-            "Apache's guide lists some keys under names that no server knows, Apache's included. Conclave warns of them, too.",
+            "Apache's guide lists some keys under names that neither Apache's server nor Conclave accepts. "
+                + "Conclave warns about these names.",
             "",
             "| In the guide | The key |", "|---|---|",
         ]
@@ -74,10 +76,11 @@ package enum ConfigurationPage {
         "| `zookeeper.` in front of a key, as Apache's Java properties have it | The same key, unless the file also has the key without the prefix. "
             + "`skipACL`, `forceSync` and `leaderServes` have no effect with the prefix. |",
         "| quotes around a value, or a trailing comment | They are removed, with a warning. |",
-        "| `dataDir` is the name of a folder that Apache's server made with those quotes or that comment | That folder is used. |",
+        "| quotes or a comment in `dataDir` | If Apache's server has created a folder whose name includes "
+            + "them, that folder is used. |",
         "| UTF-8, UTF-16 or ISO 8859-1; any kind of line end | All are read. |",
         "| an invalid value | The server does not start. For a key that Apache reads as a Java property, such as `snapCount`, it "
-            + "warns and uses the default instead, also if quotes or a comment make the value invalid. |",
+            + "warns and uses the default instead, even if quotes or a comment make the value invalid. |",
     ]
 
     private static let introductions = [

@@ -145,7 +145,8 @@ struct Sockets: Sendable {
         }
         return ZooKeeperError(
             .badConfiguration,
-            message: "\(host):\(port) is in use: another server runs there, or choose another port with \(key)")
+            message: "\(host):\(port) is in use: stop the process that listens there, or choose another port with "
+                + "\(key) or with the command-line option or embedded member list that sets it")
     }
 }
 

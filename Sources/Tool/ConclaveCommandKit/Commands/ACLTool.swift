@@ -20,7 +20,7 @@ package enum ACLTool: ToolCommand {
         details: """
             LIST is SCHEME:ID:PERMISSIONS[,…]. The permissions are c (create), d (delete), r (read), w (write) and a \
             (admin). auth::cdrwa grants all of them to the identities that this command connects with. Nodes that are \
-            created while set is running may be missed, so run check afterwards.
+            created while the set action is running may be missed, so run the check action afterwards.
 
               conclave acl set --recursive /shop x509:CN=shop:cdrwa,x509:CN=monitor:r
               conclave acl check /shop

@@ -57,7 +57,8 @@ package enum AgreeTool: ToolCommand {
 
             \(LockTool.cutOff)
 
-            A forgotten participant never learns the decisions, so you must commit or undo its prepared changes.
+            A participant that you remove with the forget action never learns the decisions, so you must commit or \
+            undo its prepared changes.
 
               conclave agree participate /releases web-1 -- ./switch.sh
               conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m

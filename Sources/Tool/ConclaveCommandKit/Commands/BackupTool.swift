@@ -20,7 +20,8 @@ package enum BackupTool: ToolCommand {
     static let verify = OptionSpecification("--verify", help: "read all of BACKUP and check checksums and digests")
     static let status = OptionSpecification(
         "--status", help: "print the age of the latest restore point in BACKUP")
-    static let maximumLag = OptionSpecification("--max-lag", value: "TIME", help: "with --status: fail above this age")
+    static let maximumLag = OptionSpecification(
+        "--max-lag", value: "TIME", help: "with --status: fail if the latest restore point is older than this")
     static let ignoreDigests = OptionSpecification(
         "--ignore-digests", help: "accept digest mismatches; checksums are still verified")
 
@@ -35,8 +36,9 @@ package enum BackupTool: ToolCommand {
 
             A busy server removes old logs within seconds, so use --follow to avoid gaps between runs.
 
-            To back up an ensemble, back up any one member. The command asks --server or $CONCLAVE_SERVER which \
-            transactions are committed. By default it asks the server that the configuration file or URL names.
+            To back up an ensemble, back up any one member. The command asks the servers in --server or \
+            $CONCLAVE_SERVER which transactions are committed. By default it asks the server that the configuration \
+            file or URL names.
             """,
         options: [follow, keep, logDirectory, offline, list, verify, status, maximumLag, ignoreDigests]
             + ConnectionOptions.all,

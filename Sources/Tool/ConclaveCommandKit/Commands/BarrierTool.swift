@@ -47,10 +47,11 @@ package enum BarrierTool: ToolCommand {
         details: """
             A gate is closed while its node exists, like Curator's DistributedBarrier and kazoo's Barrier.
 
-            meet is a count barrier. Its node stores the number of participants, so later clients can omit --count.
+            The meet action is a count barrier. Its node stores the number of participants, so later clients can omit \
+            --count.
 
-            together is a double barrier, compatible with Curator's DistributedDoubleBarrier and kazoo's DoubleBarrier. \
-            \(LockTool.jobs)
+            The together action is a double barrier, compatible with Curator's DistributedDoubleBarrier and kazoo's \
+            DoubleBarrier. \(LockTool.jobs)
 
             A latch stays open once all participants have counted down.
 

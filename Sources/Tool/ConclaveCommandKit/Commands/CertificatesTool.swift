@@ -29,7 +29,7 @@ package enum CertificatesTool: ToolCommand {
 
             ca-crl.pem contains the CA and its revocation list (CRL), and is the trust store for servers with \
             ssl.crl=true. Renewing does not revoke the old certificate, and --revoke needs the old file. If one call \
-            does both, it revokes first.
+            both revokes and issues certificates, it revokes first.
 
               conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
               conclave certificates keys --revoke keys/client-shop.pem --client shop

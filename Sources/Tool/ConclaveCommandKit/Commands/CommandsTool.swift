@@ -34,7 +34,7 @@ package enum CommandsTool: ToolCommand {
             .init("forget", "PATH CLIENT", arguments: 2...2, help: "remove a client and stop waiting for it"),
         ],
         details: """
-            After an outage, follow resumes with the first command that it has not acknowledged.
+            After an outage, the follow action resumes with the first command that it has not acknowledged.
 
               conclave commands publish /control "reload" --wait --timeout 1m
               conclave commands follow /control host-7 | while read -r line; do ./do "$line"; done

@@ -41,14 +41,14 @@ package enum ConfigTool: ToolCommand {
             .init("answers", "PATH", arguments: 1...1, help: "print which subscriber has applied which version"),
         ],
         details: """
-            If values change faster than watch can print them, it skips some, but never the newest. history and rollback need \
-            versions that were published with --history.
+            If values change faster than the watch action can print them, it skips some, but never the newest. The \
+            history and rollback actions need versions that were published with --history.
 
-            COMMAND runs at startup and after each change, once FILE has been written. Runs never overlap, and each \
-            lasts until all its child processes except daemons have exited. COMMAND receives the value on standard \
-            input and its version in CONCLAVE_VERSION. Values of up to about 100 KB are also in CONCLAVE_VALUE_BASE64, \
-            and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure and continues with the \
-            next value.
+            COMMAND runs at startup and after each change, once the --output file has been written. Runs never \
+            overlap, and each lasts until all its child processes except daemons have exited. COMMAND receives the \
+            value on standard input and its version in CONCLAVE_VERSION. Values of up to about 100 KB are also in \
+            CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure \
+            and continues with the next value.
 
               conclave config set /config/limits '{"rate": 100}'
               conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload

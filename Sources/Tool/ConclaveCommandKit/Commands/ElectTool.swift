@@ -20,8 +20,8 @@ package enum ElectTool: ToolCommand {
 
             \(LockTool.cutOff)
 
-            COMMAND receives PATH in CONCLAVE_LOCK_PATH, and its term number, which increases with each leader, in \
-            CONCLAVE_FENCING_TOKEN. The election is compatible with MasterElection and Curator's LeaderLatch.
+            COMMAND receives PATH in CONCLAVE_LOCK_PATH and the term number in CONCLAVE_FENCING_TOKEN. The term number \
+            increases with each new leader. The election is compatible with MasterElection and Curator's LeaderLatch.
 
               conclave elect /masters/billing --repeat -- ./billing --node 7
             """,

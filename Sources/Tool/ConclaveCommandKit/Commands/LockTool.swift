@@ -53,15 +53,15 @@ package enum LockTool: ToolCommand {
             Send the fencing token with every write, and have the receiver reject tokens lower than one it has seen. \
             CONCLAVE_HELD lets a nested 'conclave lock' on the same lock fail immediately instead of deadlocking.
 
-            The lock is compatible with DistributedLock and Curator's InterProcessMutex or, with --shared or \
-            --exclusive, with ReadWriteLock and Curator's InterProcessReadWriteLock. Conclave's readers wait for plain \
-            locks, but Curator's readers ignore them.
+            The lock is compatible with DistributedLock and Curator's InterProcessMutex. With --shared or --exclusive, \
+            it is compatible with ReadWriteLock and Curator's InterProcessReadWriteLock. Conclave's readers wait for \
+            plain locks, but Curator's readers ignore them.
 
             To run a nightly job on only one host, use 'conclave schedule' or add this line to every host's crontab:
               0 3 * * *  conclave lock /locks/sweep --try --quiet --at-least 1m -- ./sweep.sh
 
             Without --at-least, a host whose clock is two seconds behind would repeat a one-second job. If this \
-            process is stopped while it waits out --at-least, the lock stays held until its session expires.
+            process is stopped before the --at-least time has passed, the lock stays held until its session expires.
             """,
         form: .runsCommand,
         options: [
@@ -79,8 +79,9 @@ package enum LockTool: ToolCommand {
     /// The help paragraph on how a job is stopped when no server responds. See ``JobDeadlines``.
     static let cutOff = """
         If no server responds, COMMAND is stopped before another client can take over: it gets SIGKILL just before the \
-        session can expire, and SIGTERM one grace period earlier. That period is capped at a fifth of the session \
-        timeout (2s by default), or a fortieth with Apache's servers. To allow more time, raise --session-timeout.
+        session can expire, and SIGTERM one grace period earlier. In this case the grace period is at most a fifth of \
+        the session timeout, which gives 2s by default. With Apache's servers it is at most a fortieth. To allow more \
+        time, raise --session-timeout.
         """
 
     static let statuses: [(status: Int32, meaning: String)] = [

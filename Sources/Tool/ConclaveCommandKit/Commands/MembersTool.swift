@@ -34,8 +34,9 @@ package enum MembersTool: ToolCommand {
             .init("join", "PATH NAME", arguments: 2...2, help: "make NAME a member until this process exits"),
         ],
         details: """
-            health judges members by their heartbeats if you give --suspect-after or --dead-after. Without them a member is \
-            dead when its session has ended. watch, health and join resume after an outage.
+            The health action judges members by their heartbeats if you give --suspect-after or --dead-after. Without \
+            them a member is dead when its session has ended. The watch, health and join actions resume after an \
+            outage.
 
             Groups of Curator (GroupMember) and kazoo (Party) work too.
 

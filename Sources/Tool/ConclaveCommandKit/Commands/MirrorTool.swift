@@ -10,7 +10,7 @@ import Synchronization
 /// Implements `conclave mirror`, which replicates subtrees of another ensemble or shows how far behind a copy is.
 package enum MirrorTool: ToolCommand {
     static let from = OptionSpecification("--from", value: "HOSTS", help: "servers of the source")
-    static let once = OptionSpecification("--once", help: "bring the copy up to date and end")
+    static let once = OptionSpecification("--once", help: "bring the copy up to date and exit")
     static let adopt = OptionSpecification(
         "--adopt",
         help:
@@ -18,12 +18,13 @@ package enum MirrorTool: ToolCommand {
     )
     static let compareEvery = OptionSpecification(
         "--compare-every", value: "TIME",
-        help: "compare both sides in full, which finds changed permissions (default: 1m)")
+        help: "interval between full comparisons, which detect changed ACLs (default: 1m)")
     static let maximumSize = OptionSpecification(
-        "--max-size", value: "MIB", help: "end if the subtrees are larger; they are kept in memory (default: 256)")
-    static let status = OptionSpecification("--status", help: "only tell how far behind the copy at INTO is")
+        "--max-size", value: "MIB",
+        help: "exit if the subtrees exceed this size; they are kept in memory (default: 256)")
+    static let status = OptionSpecification("--status", help: "only print how far behind the copy at INTO is")
     static let maximumLag = OptionSpecification(
-        "--max-lag", value: "TIME", help: "with --status: fail if it is further behind")
+        "--max-lag", value: "TIME", help: "with --status: fail if the copy lags by more than this")
 
     /// The `--from-…` options for the source's credentials. The target's credentials are never sent to the source.
     private static let sourceOptions = [
@@ -39,17 +40,19 @@ package enum MirrorTool: ToolCommand {
     package static let specification = CommandSpecification(
         "mirror", summary: "replicate subtrees of another ensemble, asynchronously", usage: "INTO [PATH…] [OPTIONS]",
         details: """
-            Copies each PATH of the ensemble --from to INTO/copy/PATH in the ensemble --server, and follows its changes, also after \
-            a link was broken. INTO must be new or a mirror. Its data tells readers how far behind the copy is. A second mirror with \
-            the same INTO stands by.
+            Copies each PATH from the source ensemble (--from) to INTO/copy/PATH in the target ensemble (--server). \
+            The mirror then keeps the copy up to date, and resumes after an outage. INTO must be a new path or an \
+            existing mirror. The data of the node INTO tells readers how far behind the copy is. A second mirror with \
+            the same INTO waits as a standby.
 
-            With --auth or --tls-cert only the mirror can write the copy, and the source's readers can read it. Without, only nodes \
-            that are open to everybody are copied. Variables for the source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
+            With --auth or --tls-cert, only the mirror can write the copy, and clients that may read a source node can \
+            read its copy. Without these options, only world-readable nodes are copied. Environment variables for the \
+            source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
             """,
         options: [from, once, adopt, compareEvery, maximumSize, status, maximumLag, ServiceClient.quiet]
             + sourceOptions.map(\.own) + ConnectionOptions.all,
         arguments: 1...101,
-        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "with --once: another mirror is on duty")])
+        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "with --once: another mirror is active")])
 
     private static let reportEvery = Duration.seconds(10)
 

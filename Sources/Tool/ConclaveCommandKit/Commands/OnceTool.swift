@@ -35,7 +35,7 @@ package enum OnceTool: ToolCommand {
         $0.status != ExitCode.revoked
     }.map {
         $0.status == ExitCode.holdLost
-            ? ($0.status, "the lock was lost while COMMAND ran, or its success may not be recorded") : $0
+            ? ($0.status, "the lock was lost while COMMAND ran, or it is unknown whether its success was recorded") : $0
     }
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {

@@ -72,8 +72,8 @@ package enum QueueTool: ToolCommand {
               conclave queue put /queues/mail --lines < addresses
               conclave queue consume /queues/mail -- sh -c 'send-mail "$CONCLAVE_ITEM"'
 
-            The queues are compatible with DistributedQueue, PriorityQueue and DelayQueue, and the last two with \
-            Curator.
+            The queues are compatible with DistributedQueue, PriorityQueue and DelayQueue. Priority and delay queues \
+            are also compatible with Curator.
             """,
         options: [
             form, priority, delay, layout, limit, lines, count, timeout, try_, deliveries, grace, LockTool.identity,

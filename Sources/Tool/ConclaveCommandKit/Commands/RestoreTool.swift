@@ -27,7 +27,8 @@ package enum RestoreTool: ToolCommand {
     static let unconfirmed = OptionSpecification(
         "--unconfirmed", help: "also restore transactions that are not known to be committed")
     static let skipDamage = OptionSpecification(
-        "--skip-damage", help: "skip corrupt files after the restore point; --margin has to cover their numbers")
+        "--skip-damage",
+        help: "skip corrupt files after the restore point; --margin must cover the sequence numbers issued in them")
     static let readOnly = OptionSpecification(
         "--read-only",
         help: "do not record high-water marks in BACKUP; the next restore from it needs --above and --margin")
@@ -41,9 +42,9 @@ package enum RestoreTool: ToolCommand {
             Writes the data directory of one server, or with --servers one for each member of an ensemble. It never overwrites \
             data. 'conclave backup --list' shows the available restore points.
 
-            All sessions and ephemeral nodes are removed. Fencing tokens and sequence numbers continue, with a margin, \
-            above those in the backup and in earlier restores from it. Stop the old servers, and wait one session \
-            timeout before you start the new ones.
+            All sessions and ephemeral nodes are removed. New fencing tokens and sequence numbers are higher, by a \
+            safety margin, than those in the backup and in earlier restores from it. Stop the old servers, and wait \
+            one session timeout before you start the new ones.
             """,
         options: [
             to, servers, ids, margin, above, unconfirmed, skipDamage, BackupTool.ignoreDigests, readOnly, dryRun,

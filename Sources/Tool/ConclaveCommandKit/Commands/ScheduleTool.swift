@@ -13,7 +13,7 @@ package enum ScheduleTool: ToolCommand {
         help: "how to handle missed runs: join them into one (default), catch-up on each, or skip them")
     static let late = OptionSpecification(
         "--late", value: "TIME",
-        help: "how late a run, or another attempt at it, may begin with catch-up (default: 7d) or skip (default: 1m)")
+        help: "how late a run or its retry may begin (default: 7d with --missed catch-up, 1m with --missed skip)")
     static let overrun = OptionSpecification(
         "--overrun", value: "RULE", offers: .words(["delay", "skip"]),
         help: "how to handle runs that fall due while COMMAND is running: delay (default) or skip")
@@ -42,9 +42,10 @@ package enum ScheduleTool: ToolCommand {
             Run the same command line on several hosts. One is the active scheduler and runs COMMAND at each due time, \
             and another takes over if it dies. Schedulers survive failed runs and outages, and stop on a signal.
 
-            TIMES is a cron expression in quotes: minute, hour, day, month and weekday, with seconds in front if there are six. \
-            CRON_TZ=ZONE may precede it. It may also be a short form such as @daily, or an interval. Intervals count from \
-            1970, so '@every 7d' means Thursdays at 0:00 UTC.
+            TIMES is a cron expression in quotes: minute, hour, day, month and weekday. In an expression with six \
+            fields, the first field gives the seconds. CRON_TZ=ZONE may precede the expression. TIMES may also be a \
+            short form such as @daily, or an interval. Intervals count from 1970, so '@every 7d' means Thursdays at \
+            0:00 UTC.
               conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin --time-limit 2h -- ./nightly.sh
               conclave schedule '@every 90s' /jobs/poll -- ./poll.sh
               conclave schedule status /jobs/nightly || ./alert.sh

@@ -29,8 +29,8 @@ package enum SemaphoreTool: ToolCommand {
             \(LockTool.cutOff)
 
             The semaphore is compatible with DistributedSemaphore and Curator's InterProcessSemaphoreV2, and the limit \
-            node with Curator's SharedCount. The first example allows four concurrent imports in the cluster, and the \
-            second changes a shared limit:
+            node is compatible with Curator's SharedCount. The first example allows four concurrent imports in the \
+            cluster, and the second changes a shared limit:
 
               conclave semaphore /imports --limit 4 -- ./import.sh file-17
               conclave semaphore /imports --limit-node /imports-limit --limit 6 --set-limit -- true

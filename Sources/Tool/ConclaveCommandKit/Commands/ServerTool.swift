@@ -33,9 +33,9 @@ package enum ServerTool: ToolCommand {
             directory contains its number N.
 
             Each key is also an environment variable, which overrides the file: CONCLAVE_CFG_TICK_TIME for tickTime. \
-            CONCLAVE_MY_ID is the number N, or "ordinal" for one more than the number at the end of the host name. Without \
-            CONFIG and --data-dir the server also reads the ZOO_* variables of ZooKeeper's official Docker image; with any \
-            of those it listens on all addresses.
+            CONCLAVE_MY_ID sets the server's number N. If its value is "ordinal", N is the number at the end of the \
+            host name plus one. If you give neither CONFIG nor --data-dir, the server also reads the ZOO_* variables \
+            of ZooKeeper's official Docker image. If any of them is set, the server listens on all addresses.
 
             Prints "serving clients on HOST:PORT" when it is ready. SIGTERM and Ctrl-C stop it. It listens on 127.0.0.1 \
             unless clientPortAddress, the list of servers or --listen names another address.

@@ -31,8 +31,8 @@ package enum ServicesTool: ToolCommand {
             .init("pick", "SERVICE", arguments: 1...1, help: "print the address of any enabled instance"),
         ],
         details: """
-            If register loses its session, it registers again with a new one. Put an IPv6 address with a port in brackets: \
-            [2001:db8::1]:8080.
+            If the register action loses its session, it registers again with a new one. Put an IPv6 address with a \
+            port in brackets: [2001:db8::1]:8080.
 
             The registry is compatible with Curator's ServiceDiscovery.
 

@@ -1,8 +1,10 @@
 public import ConclaveClient
 import ConclaveCore
 
-/// Runs a body with a session, and again with a new one whenever the session is lost: for work that has to go on after
-/// any outage.
+/// Runs the body with a session, and runs it again with a new session whenever the session is lost.
+///
+/// Prefer this function to `withEnsembleClient` only if your work should start again from the beginning with each new
+/// session.
 ///
 /// ```swift
 /// try await withSessions(connectedTo: "zk1:2181,zk2:2181,zk3:2181") { client in

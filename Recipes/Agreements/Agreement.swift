@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import ConclaveSystem
 
-/// Several services carry out a change together, or none of them does.
+/// A two-phase commit, in which several services either all apply a change or all abort it.
 ///
 /// ```swift
 /// let orders = Agreement<Order>(client, at: "/agreements/orders")
@@ -17,7 +17,7 @@ import ConclaveSystem
 /// - **Guarantee**: no participant commits a change that another aborts. A change is committed only if all participants
 ///   have prepared. A vote after the decision is rejected. A participant that has prepared learns the decision, however
 ///   long it was away.
-/// - **Time**: a client that can reach the ensemble waits for a decision no longer than the change's timeout.
+/// - **Time**: as long as a client can reach the ensemble, it waits at most the change's timeout for a decision.
 /// - **Layout**: `<path>/changes`, `/inboxes` and `/participants`; see <doc:NodeLayouts>.
 /// - **Session loss**: running steps are cancelled, while votes and decisions persist. With an `EnsembleClient`, every
 ///   call continues on the next session.
@@ -51,9 +51,9 @@ public struct Agreement<Change: QueueItem>: Sendable {
     ///   - participants: the names of 1 to 100 participants.
     ///   - timeout: the change is aborted if votes are still missing after this time. A repeated proposal keeps its
     ///     original timeout.
-    /// - Throws: `operationTimeout` if no server has replied ten seconds after the timeout, `cancelled` or
-    ///   `sessionExpired`; after these three the change may still commit. `nodeExists` if a different change has this
-    ///   id; `badArguments`.
+    /// - Throws: `cancelled`, `sessionExpired`, or `operationTimeout` if no server has replied ten seconds after the
+    ///   timeout. After any of these errors, the change may still commit. The call also throws `nodeExists` if a
+    ///   different change has this id, and `badArguments` for an invalid argument.
     public func propose(
         _ change: Change, id: String, to participants: [String], timeout: Duration = .seconds(10)
     ) async throws -> AgreementDecision {

@@ -10,8 +10,9 @@ public protocol AgreementParticipant<Change>: Sendable {
 
     /// Stores **durably**, under the change's id, everything needed to commit or abort. Throwing aborts the change.
     ///
-    /// Returning votes yes. From then on the service must be able to commit or abort, even after a crash, and must wait
-    /// for the decision. This method is called at most once for a change, and is cancelled when the change is aborted.
+    /// Returning from this method counts as a vote to commit. From then on the service must be able to commit or abort,
+    /// even after a crash, and must wait for the decision. This method is called at most once for a change, and is
+    /// cancelled when the change is aborted.
     func prepare(_ change: ProposedChange<Change>) async throws
 
     /// Applies the change durably. It is retried until it succeeds, and may be called again after a crash.

@@ -12,9 +12,9 @@ public import ConclaveCore
 ///   belongs to one round, and a round opens once.
 /// - **Layout**: `<path>` holds the required count, and its version is the round number. Each member has an ephemeral
 ///   node `<path>/<round>-<id>`.
-/// - **Broken barriers**: a member that dies, gives up or is cancelled before the round opens does not count. With
-///   `breaks`, which all members must then set, such a member breaks the round, however briefly it was present, and all
-///   waiters throw `barrierBroken`. The next round is not affected.
+/// - **Broken barriers**: a member that dies, gives up or is cancelled before the round opens does not count. If
+///   `breaks` is set, such a member breaks the round, however briefly it was present, and all waiters throw
+///   `barrierBroken`. The next round is not affected. All members must use the same value of `breaks`.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
 /// - **Cost**: see `docs/RecipeCosts.md`.

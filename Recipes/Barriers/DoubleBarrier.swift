@@ -14,12 +14,13 @@ public import ConclaveCore
 ///   until all have left. Curator's `DistributedDoubleBarrier` and kazoo's `DoubleBarrier` use the same layout, so
 ///   their members can share the barrier.
 /// - **Broken barriers**: a member that dies, gives up or is cancelled before all have arrived simply does not count.
-///   With `breaks` it breaks the barrier: waiters and later arrivals throw `barrierBroken` until ``reset()``. Even the
-///   briefest stay is noticed, through the parent's `cversion`. All members must set `breaks`; Curator's and kazoo's
-///   members do not notice a broken barrier. Once all have entered, a member that dies counts as having left.
+///   With `breaks` it breaks the barrier: waiters and later arrivals throw `barrierBroken` until ``reset()``. The
+///   parent's `cversion` reveals such a member, however briefly it was present. All members must set `breaks`;
+///   Curator's and kazoo's members do not notice a broken barrier. Once all have entered, a member that dies counts as
+///   having left.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
-/// - **Failed rounds**: `ready` is valid only while a member's node older than it exists. Otherwise the next member
-///   removes `ready`.
+/// - **Failed rounds**: the node `ready` is valid only while at least one member that joined before its creation is
+///   still present. Otherwise the next member removes `ready`.
 /// - **Session loss**: waiters throw; with an `EnsembleClient` they keep waiting on the next session.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
@@ -52,10 +53,11 @@ public struct DoubleBarrier: Sendable {
         self.acl = acl
     }
 
-    /// Enters, runs the body, leaves. A member whose body throws leaves without waiting for the others.
+    /// Enters the barrier, runs the body, and leaves the barrier. A member whose body throws leaves without waiting for
+    /// the others.
     ///
     /// - Parameters:
-    ///   - timeout: how long to wait at most, to enter and again to leave.
+    ///   - timeout: the longest time to wait. It applies separately to entering and to leaving.
     ///   - body: runs when all members have entered.
     /// - Throws: the body's error, or the errors of ``enter(timeout:)`` and ``DoubleBarrierMember/leave(timeout:)``.
     public func together<R>(

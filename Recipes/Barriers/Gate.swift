@@ -14,9 +14,9 @@ public import ConclaveCore
 ///   briefly.
 /// - **Layout**: the node exists while the gate is closed, as in Curator's `DistributedBarrier` and kazoo's `Barrier`.
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session. The
-///   gate stays as it is, unless it was closed for the length of a session.
-/// - **Cancellation** and deadlines end waiting; nothing is left behind. Whether a gate was closed or opened by a call
-///   that was cancelled is unknown.
+///   gate stays as it is, unless it was closed with `whileSessionLasts`.
+/// - **Cancellation** and deadlines end waiting; nothing is left behind. If a call that closes or opens the gate is
+///   cancelled, its outcome is unknown.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: the barrier recipe of ZooKeeper's documentation.
 public struct Gate: Sendable {
@@ -70,8 +70,8 @@ public struct Gate: Sendable {
 
     /// Opens the gate for all clients. Does nothing if it is open already.
     ///
-    /// - Throws: `dataInconsistency` if the node's data has been changed. A gate is never written, so the node belongs
-    ///   to another recipe and is not deleted.
+    /// - Throws: `dataInconsistency` if the node's data has been changed. A gate never changes its data, so such a node
+    ///   belongs to another recipe and is not deleted.
     public func open() async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path) { attempt throws(ZooKeeperError) in
             while true {

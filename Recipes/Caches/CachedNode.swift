@@ -42,7 +42,8 @@ public enum CacheStatus: Equatable, Sendable {
     case current
     /// The connection was lost at this time. The content may be outdated until all nodes have been read again.
     case stale(since: ContinuousClock.Instant)
-    /// The cache is not kept up to date any more: `nil` if it was closed, otherwise the reason.
+    /// The cache is not kept up to date any more. The value is the error that ended the cache, or `nil` if the cache
+    /// was closed.
     case ended(ZooKeeperError?)
 }
 

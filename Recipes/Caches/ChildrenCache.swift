@@ -13,9 +13,9 @@ public import ConclaveCore
 ///   one round trip of the server's notification. Versions in between may be skipped, and different children may be
 ///   from different moments.
 /// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
-/// - **Watches**: one persistent recursive watch; on servers older than 3.6 one for each child and one for the list. Do
-///   not arm one-shot watches at the same path with the same client: Apache 3.8 then forgets the persistent one
-///   (ZOOKEEPER-4466).
+/// - **Watches**: the cache uses one persistent recursive watch. On servers older than 3.6, it uses a one-shot watch
+///   for each child and another for the list of children. Do not arm one-shot watches at the same path with the same
+///   client: Apache 3.8 then forgets the persistent one (ZOOKEEPER-4466).
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.

@@ -11,10 +11,11 @@ public import ConclaveCore
 ///
 /// - **Guarantee**: the copy may be slightly old, but never goes back to an older version. A change arrives within one
 ///   round trip of the server's notification. Values in between may be skipped.
-/// - **Staleness**: ``status`` says ``CacheStatus/stale(since:)`` from the moment at which the lost connection is
-///   noticed until everything has been read again; values stay readable.
-/// - **Session loss**: ``status`` becomes ``CacheStatus/ended(_:)``, readers of ``changes`` throw; values
-///   stay readable. With an `EnsembleClient` they are stale until the next session has read them again.
+/// - **Staleness**: ``status`` is ``CacheStatus/stale(since:)`` from when the client notices a lost connection until
+///   the cache has read everything again. The cached values stay readable.
+/// - **Session loss**: ``status`` becomes ``CacheStatus/ended(_:)``, and iterating over ``changes`` throws. The cached
+///   values stay readable. With an `EnsembleClient`, the cache does not end, but is stale until it has been reloaded on
+///   the next session.
 /// - **Closing**: the cache stops on ``close()``, or when its last reference is released. **Cancellation** ends only
 ///   waits and iterations.
 /// - **Cost**: see `docs/RecipeCosts.md`.

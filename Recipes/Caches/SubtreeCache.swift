@@ -13,7 +13,8 @@ public import ConclaveCore
 ///   round trip of the server's notification. Versions in between may be skipped, and different nodes may be from
 ///   different moments.
 /// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
-/// - **Watches**: the same as for ``ChildrenCache``, but two for each node on servers older than 3.6.
+/// - **Watches**: the cache uses one persistent recursive watch, like ``ChildrenCache``. On servers older than 3.6, it
+///   uses two one-shot watches for each node.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `TreeCache` and `CuratorCache`.

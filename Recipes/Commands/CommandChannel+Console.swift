@@ -156,7 +156,7 @@ extension CommandChannel {
     /// Returns a sequence that yields a command's current status, and a new status after each acknowledgement, until
     /// every client has acknowledged the command or it is removed.
     ///
-    /// Ends also when the iterating task is cancelled; throws when the session is over.
+    /// The sequence also ends when the iterating task is cancelled, and throws when the session is over.
     public func progress(of number: Int32) -> Progress { Progress(channel: self, number: number) }
 
     /// The sequence behind ``CommandChannel/progress(of:)``.

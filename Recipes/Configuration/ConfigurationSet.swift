@@ -18,7 +18,8 @@ import RecipeLayouts
 /// - **Layout**: the nodes `<path>/<number in ten digits>/<key>` hold a version. The data of `<path>`, called the
 ///   pointer, names the current version. One transaction creates a new version and switches the pointer.
 /// - **Rollback** switches the pointer back with one write, whatever the size of the version.
-/// - **Cancellation**: a publication has an unknown outcome. **Lost connections**: readers wait, publishing throws.
+/// - **Cancellation**: a cancelled publication has an unknown outcome.
+/// - **Lost connections**: readers wait for the next connection, and publishers throw.
 /// - **Session loss**: all calls throw; with an `EnsembleClient` readers continue on the next session.
 /// - **Limits**: a whole version is sent in one request, so it must fit the server's frame limit, 1 MiB by default.
 /// - **Cost**: see `docs/RecipeCosts.md`.

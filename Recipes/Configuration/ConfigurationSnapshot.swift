@@ -9,8 +9,8 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
     public let pointerVersion: Int32
     /// The zxid that made this version current. It grows with every publication and rollback.
     public let zxid: Zxid
-    /// The values as bytes, by key. Swift treats canonically equivalent Unicode strings as equal, so of such keys only
-    /// one appears here; ``value(of:as:)`` finds each of them.
+    /// The values as bytes, by key. Swift treats canonically equivalent Unicode strings as equal, so if several keys
+    /// are equivalent, only one of them appears here. ``value(of:as:)`` can still find each of them.
     public let values: [String: [UInt8]]
     let content: [NodeName: [UInt8]]
     /// How many publications and rollbacks the update sequence has skipped since its previous element.
@@ -75,11 +75,11 @@ extension [NodeName: [UInt8]] {
 }
 
 extension ConfigurationSet {
-    /// Follows the set: the current snapshot first, if there is one, then each newer one. If they come too fast, older
-    /// ones are skipped.
+    /// A sequence that yields the current snapshot, if there is one, and then each newer snapshot. A subscriber that
+    /// falls behind skips to the newest.
     ///
-    /// It continues after lost connections. Ends with `nil` when the iterating task is cancelled and throws when the
-    /// session is over.
+    /// The sequence continues after a lost connection. It ends when the iterating task is cancelled, and throws when
+    /// the session is over and no new session follows.
     public var updates: Updates { Updates(set: self) }
 
     /// The sequence behind ``ConfigurationSet/updates``.

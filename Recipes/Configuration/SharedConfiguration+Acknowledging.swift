@@ -36,7 +36,7 @@ extension SharedConfiguration {
     /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The error's
     /// description is stored on the servers as the reason, so it should not contain secrets.
     ///
-    /// The next session of an `EnsembleClient` repeats the last acknowledgement.
+    /// If an `EnsembleClient` replaces its session, the call stores its last acknowledgement again.
     ///
     /// - Parameters:
     ///   - subscriber: a unique name without slashes. A later subscriber with the same name takes the name over.

@@ -2,13 +2,13 @@ import ConclaveClient
 public import ConclaveCore
 
 extension SharedConfiguration {
-    /// Follows the value: the current revision first, if there is one, then each newer one. If they come too fast,
-    /// older ones are skipped.
+    /// A sequence that yields the current revision, if there is one, and then each newer revision. A subscriber that
+    /// falls behind skips to the newest.
     ///
-    /// Waits while there is no node. Data that is not a value of this type is skipped and counted in
-    /// ``ConfigurationRevision/invalid``, so one bad publication does not stop all subscribers. It continues after lost
-    /// connections: what was published meanwhile arrives afterwards. Ends with `nil` when the iterating task is
-    /// cancelled and throws when the session is over.
+    /// The sequence waits while the node does not exist. Data that is not a value of this type is skipped and counted
+    /// in ``ConfigurationRevision/invalid``, so one bad publication does not stop all subscribers. After a lost
+    /// connection, the sequence catches up. It ends when the iterating task is cancelled, and throws when the session
+    /// is over and no new session follows.
     ///
     /// - Cost: one request for each revision delivered, which also sets the watch.
     public var updates: Updates { Updates(configuration: self) }

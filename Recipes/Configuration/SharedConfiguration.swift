@@ -18,8 +18,8 @@ import Synchronization
 ///   slow subscriber misses are skipped and counted.
 /// - **Layout**: the value is the node's data; its version is the revision. Where a history is kept, `<path>/history`
 ///   has a node for each revision, named after its version in ten digits; `<path>/applied` has one for each subscriber
-///   that acknowledges. A node that has had children gets the child `_pin`, so that it cannot be removed as a
-///   container.
+///   that acknowledges. If the value's node has had children, it also gets the child `_pin`, which keeps the servers
+///   from deleting it as an empty container.
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
 /// - **Session loss**: update sequences throw `sessionExpired`, or continue on the next session of an `EnsembleClient`.
 ///   ``lastKnownGood`` stays.
@@ -89,7 +89,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Reads the current revision; `nil` if there is no node.
     ///
-    /// - Throws: `ZooKeeperError` from the request; what the value's own initialiser throws if the data is not valid.
+    /// - Throws: `ZooKeeperError` from the request, or the decoding or validation error if the data is invalid.
     /// - Cost: one request.
     public func current() async throws -> ConfigurationRevision<Value>? {
         try await current(consistency: .sequential)
@@ -132,9 +132,9 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Replaces the value with one derived from it. Retries whenever another client has written in between.
     ///
-    /// - Parameter change: gets the current value, `nil` if there is no node; may run several times.
-    /// - Throws: what `change` throws, what ``current()`` and ``publish(_:expecting:)`` throw. It does not try again
-    ///   after a lost connection, because the change may have been made.
+    /// - Parameter change: receives the current value, or `nil` if there is no node. It may run several times.
+    /// - Throws: any error from `change`, ``current()`` or ``publish(_:expecting:)``. The call does not retry after a
+    ///   lost connection, because the change may have been made.
     /// - Cost: two requests for each attempt.
     @discardableResult
     public func update(

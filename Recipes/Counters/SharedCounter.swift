@@ -96,8 +96,8 @@ public struct SharedCounter: Sendable {
         _ = try await change(timeout) { _ in number }
     }
 
-    /// Follows the number: the current one first, then each newer one as it comes. If they come too fast, older ones
-    /// are skipped and counted. See ``SharedConfiguration/updates``.
+    /// A sequence that yields the counter's current value, and then each newer value. A subscriber that falls behind
+    /// skips to the newest, and learns how many values it missed. See ``SharedConfiguration/updates``.
     public var updates: SharedConfiguration<Int64>.Updates { value.updates }
 
     /// Applies `next`, which computes the new number from the current one or returns `nil` to leave it unchanged.

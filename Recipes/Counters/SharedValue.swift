@@ -77,7 +77,7 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
         try await value.update(change)
     }
 
-    /// Follows the value: the current one first, then each newer one as it comes. If they come too fast, older ones are
-    /// skipped and counted. See ``SharedConfiguration/updates``.
+    /// A sequence that yields the current value, and then each newer value. A subscriber that falls behind skips to the
+    /// newest, and learns how many values it missed. See ``SharedConfiguration/updates``.
     public var updates: SharedConfiguration<Value>.Updates { value.updates }
 }

@@ -8,7 +8,8 @@ extension MasterElection {
     /// Leaders that come and go between two reads are skipped. Consecutive elements differ in token or identity. The
     /// sequence survives lost connections, and throws when the session ends and there is no next session.
     ///
-    /// - Cost: three requests for each change; only the leader's node is watched, or the parent while there is none.
+    /// - Cost: three requests for each change. The sequence watches only the leader's node, or the election's node
+    ///   while there is no leader.
     public var leaders: Leaders { Leaders(contenders: contenders, firstCome: firstCome) }
 
     /// The sequence behind ``MasterElection/leaders``.

@@ -17,39 +17,39 @@ public final class LeadershipTerm: Sendable {
 
     deinit { hold.abandon() }
 
-    /// The number of the term: greater than that of every earlier term (S10).
-    /// Record it in the storage before the first read, and send it with every write; see ``FenceGuard``.
+    /// The term's fencing token, which is greater than the token of every earlier term. Record it in the storage before
+    /// the first read, and send it with every write; see ``FenceGuard``.
     public var token: FencingToken { hold.token }
 
-    /// The path of the candidate's node, as the client that was elected sees it.
+    /// The path of the candidate's node, relative to the client's chroot.
     public var path: String { hold.path }
 
-    /// The session that the node belongs to: always the client's own.
+    /// The session that owns the node, which is always a session of this client.
     public var session: SessionID { hold.session }
 
     /// The time until which no other client can lead. Each reply that confirms the session extends it.
     public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
 
-    /// Whether this is the leader, as far as this client can know.
+    /// Whether this client is still the leader, as far as it can know.
     public var isLeading: Bool { hold.isHeld }
 
     /// Why the term was lost; `nil` while it lasts and after a resignation.
     public var loss: HoldLoss? { hold.loss }
 
-    /// Waits for the end: returns the reason of a loss, or `nil` after a resignation. Throws if the waiting task is
-    /// cancelled.
+    /// Waits until the term ends, and returns why it was lost, or `nil` after a resignation. Throws if the waiting task
+    /// is cancelled.
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
-    /// Sends operations that take effect, all or none, only if this is still the leader when they do; see
-    /// ``LockGrant/guarded(_:)``.
+    /// Performs a transaction that takes effect only if this client is still the leader; see ``LockGrant/guarded(_:)``.
     @discardableResult
     public func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
         try await hold.guarded(operations)
     }
 
-    /// Replaces what others see in ``MasterElection/leader()``; takes effect only while this is the leader.
+    /// Changes the identity that other clients see in ``MasterElection/leader()``. The change takes effect only while
+    /// this client is the leader.
     ///
-    /// - Parameter identity: the text; other clients of the election read it as the candidate's identity.
+    /// - Parameter identity: the leader's new identity, such as a host name and port.
     /// - Cost: three requests.
     public func announce(_ identity: String) async throws(ZooKeeperError) {
         try await Announcement(hold: hold, identity: Array(identity.utf8), acl: acl).publish()
@@ -72,10 +72,11 @@ public final class LeadershipTerm: Sendable {
     /// ```
     ///
     /// The candidate must use this library. Stop all work that only the leader may do before you call this. If the
-    /// candidate does not take over, this client remains the leader. Terms keep increasing across a hand-over.
+    /// candidate does not take over, this client remains the leader. Fencing tokens keep increasing across a hand-over.
     ///
-    /// If Curator's `LeaderLatch` or an earlier release waits directly behind the candidate, the candidate first moves
-    /// to the end of the queue. It stays there if it does not take over.
+    /// If the client directly behind the candidate could be Curator's `LeaderLatch`, the candidate first moves to the
+    /// end of the queue. It stays there if it does not take over. `docs/Upgrading.md` says which other clients look
+    /// like a latch.
     ///
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.
@@ -103,7 +104,8 @@ public final class LeadershipTerm: Sendable {
         return hold.wasReleased
     }
 
-    /// Gives leadership up: the next candidate follows within a round trip. Does nothing if the term has ended.
+    /// Gives up leadership, so that the next candidate takes over within a round trip. Does nothing if the term has
+    /// ended.
     ///
     /// - Cost: one request.
     public func resign() async { await hold.release() }

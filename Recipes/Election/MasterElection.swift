@@ -5,16 +5,19 @@ public import ConclaveCore
 ///
 /// ```swift
 /// let billing = MasterElection(client, at: "/masters/billing", identity: "host-7")
-/// try await billing.whileLeader { term in try await runBilling(term: term.token) }
+/// try await billing.run { term in
+///     try await runBilling(term: term.token)
+///     return .competeAgain
+/// }
 /// ```
 ///
-/// - **Guarantee**: S10 in `docs/Safety.md`: the guarantees of a lock, with the term as the fencing token. The body is
-///   cancelled when the term ends early.
+/// - **Guarantee**: each term has one leader, and a fencing token that is greater than those of all earlier terms (S10
+///   in `docs/Safety.md`). The body is cancelled when the term ends early.
 /// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-latch-<number>` with the identity as data, as in Curator's
 ///   `LeaderLatch`. In the first-come order, the client that creates `<path>/lock` leads, and the others wait for that
 ///   node's deletion.
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
-/// - **Session loss**: candidates throw `sessionExpired`, a leader's term is lost. A lost connection alone ends
+/// - **Session loss**: candidates throw `sessionExpired`, and a leader loses its term. A lost connection alone ends
 ///   neither. With an `EnsembleClient`, candidates rejoin the election on the next session instead of throwing.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
@@ -31,12 +34,14 @@ public struct MasterElection: Sendable {
     /// The implementation of the first-come order, or `nil` for a fair election.
     let firstCome: FirstComeLock?
 
-    /// An election at a path, which is created when it is first needed.
+    /// Creates a handle for the election at a path. The election's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that stands as a candidate.
     ///   - path: the node below which candidates queue. Do not use it for anything else.
-    ///   - order: who is elected next; all candidates of one path must use the same order.
+    ///   - order: which candidate is elected next. All candidates of one path must use the same order. Prefer
+    ///     `.firstCome` only if there are few candidates and their order does not matter; its leader cannot hand over
+    ///     to a chosen successor.
     ///   - identity: what others see of this candidate, such as a host name and port.
     ///   - acl: the access control list of the nodes that this election creates.
     public init(
@@ -49,7 +54,9 @@ public struct MasterElection: Sendable {
 
     // MARK: - Scoped
 
-    /// Waits to be elected, runs the body for one term, resigns.
+    /// Waits to be elected, runs the body for one term, and resigns.
+    ///
+    /// Prefer this method to `run(_:)` if you want to lead for only one term, or to handle its loss yourself.
     ///
     /// The body runs in a child task that is cancelled when the term is lost or the caller is cancelled; the call
     /// returns only when the body has ended.
@@ -57,8 +64,8 @@ public struct MasterElection: Sendable {
     /// - Parameters:
     ///   - timeout: how long to wait for the election at most; `nil` waits without a limit, zero tries once.
     ///   - body: runs while this client is the leader. The term has the fencing token.
-    /// - Throws: what the body throws; `holdLost` if the term ended first, with the body's error as its cause; else as
-    ///   ``DistributedLock/withLock(timeout:onPosition:_:)``.
+    /// - Throws: the body's error; `holdLost` if the term was lost before the body ended, with the body's error as its
+    ///   cause; otherwise the same errors as ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func whileLeader<R>(
         timeout: Duration? = nil, _ body: (LeadershipTerm) async throws -> R
     ) async throws -> R {
@@ -66,11 +73,14 @@ public struct MasterElection: Sendable {
         return try await term.hold.scope { try await body(term) }
     }
 
-    /// Leads term after term: competes again when a term was lost and when the body asks for it.
+    /// Takes part in the election, and runs the body each time this client is elected.
     ///
-    /// Ends when the body returns ``NextStep/stop`` or throws an error not caused by losing leadership, when the task
-    /// is cancelled, or when the session is over; a lost connection or a removed node only costs the term. An error
-    /// that the body throws while its term is being lost is taken for a consequence of the loss.
+    /// This is the usual way to lead. The client rejoins the election if it loses its term, or if the body returns
+    /// `.competeAgain`.
+    ///
+    /// The call returns when the body returns ``NextStep/stop``. It throws when the body throws, when the task is
+    /// cancelled, or when the session is over and no new session follows. However, if the term has been lost, the
+    /// body's error is treated as a result of that loss and is ignored.
     public func run(_ body: (LeadershipTerm) async throws -> NextStep) async throws {
         while true {
             let term = try await campaign()
@@ -83,8 +93,11 @@ public struct MasterElection: Sendable {
         }
     }
 
-    /// Leads term after term like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term begins
-    /// and a running body may finish. Then the call resigns and returns. It also returns when the task is cancelled.
+    /// Takes part in the election like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term
+    /// begins and a running body may finish. Then the call resigns and returns. It also returns when the task is
+    /// cancelled.
+    ///
+    /// Prefer this method if a shutdown should let the leader finish its work instead of cancelling it.
     ///
     /// - Parameters:
     ///   - end: requests the shutdown by returning or throwing.
@@ -100,7 +113,10 @@ public struct MasterElection: Sendable {
 
     // MARK: - By handle
 
-    /// Waits to be elected.
+    /// Waits to be elected, and returns the term.
+    ///
+    /// Prefer this method to `run(_:)` only if the term must outlive a closure. You must then keep a reference to the
+    /// term, stop your work when its `lost()` returns, and call its `resign()` when you are done.
     ///
     /// - Parameters:
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
@@ -118,7 +134,9 @@ public struct MasterElection: Sendable {
         return LeadershipTerm(hold, acl: contenders.acl)
     }
 
-    /// Takes leadership if there is no candidate; else returns `nil` and leaves nothing behind.
+    /// Takes leadership if there is no candidate. Otherwise returns `nil` and leaves no node behind.
+    ///
+    /// Prefer this method to `campaign()` if the process should not stand by while another one leads.
     public func tryCampaign() async throws(ZooKeeperError) -> LeadershipTerm? {
         try await hold(patience: .once, deadline: .never).map { LeadershipTerm($0, acl: contenders.acl) }
     }

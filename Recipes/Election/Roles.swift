@@ -12,10 +12,14 @@ public enum Role: Sendable {
 }
 
 extension MasterElection {
-    /// Stands as a candidate for as long as the sequence is iterated and tells each change of role.
+    /// A sequence that takes part in the election while you iterate over it, and yields each change of role.
     ///
-    /// Always `candidate`, `leader`, `deposed`, then `candidate` again. Each iterator is a candidacy of its own, which
-    /// ends when the iterating task is cancelled or the iterator is dropped. Ends by throwing when the session is over.
+    /// Prefer it to `run(_:)` if your code reacts to events. You must then stop the leader's work yourself when the
+    /// sequence yields `deposed`.
+    ///
+    /// The roles always come in the order `candidate`, `leader`, `deposed`, and then `candidate` again. Each iterator
+    /// is a separate candidacy, which ends when the iterating task is cancelled or the iterator is dropped. The
+    /// sequence throws when the session is over and no new session follows.
     public var roles: Roles { Roles(election: self) }
 
     /// The sequence behind ``MasterElection/roles``.

@@ -8,11 +8,11 @@ public import ConclaveCore
 /// try await billing.run { term in try await runBilling(fencingToken: term.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``, and the service runs in one of them. Unlike ``MasterElection``, a singleton
-/// restarts a service that has failed.
+/// Every process calls ``run(_:)``, and the service runs in one of them. Prefer a singleton to ``MasterElection`` if
+/// the service should restart automatically after it throws.
 ///
-/// - **Guarantee**: S10 of the safety statement: the service is cancelled when its term ends early. Fence its
-///   reads and writes with the term's token; see ``FenceGuard``.
+/// - **Guarantee**: each term has one leader, and the service is cancelled when its term ends early (S10 in
+///   `docs/Safety.md`). Fence its reads and writes with the term's token; see ``FenceGuard``.
 /// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes the session if the
 ///   singleton opened it.
 /// - **Session loss**: the service is cancelled. When it has ended, the singleton rejoins the election on a new
@@ -27,12 +27,16 @@ public struct Singleton: Sendable {
 
     /// Creates a singleton that opens its own sessions with these servers.
     ///
+    /// Prefer this initialiser only if the singleton is the process's only recipe. Otherwise pass in the
+    /// `EnsembleClient` that the other recipes use.
+    ///
     /// - Parameters:
     ///   - servers: a connect string, see `ZooKeeperClient.connect(to:options:)`.
     ///   - options: the options of each session.
     ///   - path: the node below which candidates queue, as in ``MasterElection``.
     ///   - identity: what others see of this process.
-    ///   - restarts: pauses and attempts after an error of the service, and while no server can be reached.
+    ///   - restarts: the backoff and the retry limit that apply after the service throws, and while no server can be
+    ///     reached.
     ///   - acl: the access control list of the nodes that are created.
     public init(
         connectedTo servers: String, options: ZooKeeperClient.Options = .init(), at path: String, identity: String = "",
@@ -52,7 +56,7 @@ public struct Singleton: Sendable {
     ///   - client: provides the sessions that take part in the election.
     ///   - path: the node below which candidates queue, as in ``MasterElection``.
     ///   - identity: what others see of this process.
-    ///   - restarts: pauses and attempts after an error of the service.
+    ///   - restarts: the backoff and the retry limit that apply after the service throws.
     ///   - acl: the access control list of the nodes that are created.
     public init(
         _ client: any SessionSource, at path: String, identity: String = "", restarts: RestartPolicy = .init(),
@@ -65,14 +69,14 @@ public struct Singleton: Sendable {
         sessions = .given(client)
     }
 
-    /// Runs the service whenever this process is elected, until it returns.
+    /// Runs the service whenever this process is elected, until the service returns.
     ///
     /// If the service returns, this call returns too, and the next candidate starts the service in its own process. If
     /// the term is lost, the service is cancelled, and starts again when this process is re-elected. If the service
     /// throws for another reason, the process resigns so that others can try, and rejoins the election after a pause.
     ///
-    /// - Throws: what the service has thrown, or why no session could be made, when ``RestartPolicy/attempts`` in a row
-    ///   have failed; `CancellationError` when the task was cancelled.
+    /// - Throws: the last error from the service or from connecting, once the number of consecutive failures reaches
+    ///   ``RestartPolicy/attempts``; `CancellationError` when the task was cancelled.
     public func run(_ service: (LeadershipTerm) async throws -> Void) async throws {
         var failures = 0
         try await sessions.run { client -> Void? in
@@ -131,7 +135,7 @@ public struct Singleton: Sendable {
 public struct RestartPolicy: Hashable, Sendable {
     /// The number of consecutive failures after which to give up, or `nil` to retry forever.
     public var attempts: Int?
-    /// The pause after the first failure; each further one doubles it.
+    /// The pause after the first failure. Each further failure doubles the pause.
     public var firstPause: Duration
     /// The longest pause. A run that lasts longer than this resets the count of failures.
     public var longestPause: Duration

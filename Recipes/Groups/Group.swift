@@ -67,8 +67,9 @@ public struct Group: Sendable {
     ///   - payload: the data that other clients see for this member.
     ///   - timeout: how long to wait for another session to give up this name. `nil` waits indefinitely, and zero does
     ///     not wait.
-    ///   - interval: how often to send a heartbeat meanwhile; see ``Membership/beat()``. It shows that the process runs
-    ///     and reaches the servers. Only a heartbeat from the work itself shows that the work goes on.
+    ///   - interval: how often to send a heartbeat while the body runs; see ``Membership/beat()``. These heartbeats
+    ///     show only that the process is running and can reach the servers. To show that the work is making progress,
+    ///     send heartbeats from the work itself.
     ///   - body: runs while this process is a member.
     /// - Throws: the body's error; `holdLost` if the membership ended first, with the body's error as its cause; the
     ///   errors of ``join(as:payload:timeout:)``.
@@ -96,7 +97,7 @@ public struct Group: Sendable {
         return try result.get()
     }
 
-    /// Joins; the membership lasts until it is left, lost or dropped.
+    /// Joins the group. The membership lasts until you leave, it is lost, or its last reference is released.
     ///
     /// - Throws: `nodeExists` if this client already uses the name, or if another client does and `timeout` is zero;
     ///   `deadlineExceeded`; `cancelled`; `badArguments` for an invalid node name.

@@ -16,7 +16,7 @@ public final class Membership: Sendable {
     /// The name of the node.
     public var name: String { keeper.name }
 
-    /// The path of the node, as the client that joined sees it.
+    /// The path of the node, relative to the client's chroot.
     public var path: String { keeper.path }
 
     /// The session that the node belongs to.

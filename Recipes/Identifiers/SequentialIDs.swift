@@ -13,7 +13,7 @@ public import ConclaveCore
 /// - **Guarantee**: no id is issued twice, and the ids from one object strictly increase. With
 ///   ``Form/sequentialNodes(kept:)``, an id is greater than every id returned to any client before it was requested.
 ///   With blocks this holds only within one object, because other objects may still be using older blocks.
-/// - **Gaps** appear when a block is not used up, a connection is lost or a task is cancelled in between.
+/// - **Gaps** appear when a block is not used up, a connection is lost or a task is cancelled while it requests an id.
 /// - **Cancellation** ends the call at once; the number that was being drawn is lost.
 /// - **Session loss**: `next()` throws, or continues on the next session of an `EnsembleClient`.
 /// - **Limits**: 2,146,483,648 numbers from sequential nodes, 2⁶³ in blocks.

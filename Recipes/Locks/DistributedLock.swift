@@ -10,13 +10,13 @@ public import ConclaveCore
 /// }
 /// ```
 ///
-/// - **Guarantee**: S1–S9 in `docs/Safety.md`. Only the contender with the lowest live node holds, fencing tokens
-///   increase, and the body is cancelled if the hold is lost. Effects without a token are protected only by the hold
-///   window, the time during which the holder's session cannot have expired.
+/// - **Guarantee**: only the first contender in the queue holds the lock, fencing tokens increase, and the body is
+///   cancelled if the lock is lost (S1–S9 in `docs/Safety.md`). Writes that are not fenced with a token are protected
+///   only by the hold window, the time during which the holder's session cannot have expired.
 /// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-lock-<number>`, with the identity as data. The lock interoperates
 ///   with Curator's `InterProcessMutex` and kazoo's `Lock` (with `extra_lock_patterns=["-lock-"]`). A first-come lock
 ///   uses `<path>/lock`.
-/// - **Cancellation and deadline** end the wait at once; the node is removed in the background (S7).
+/// - **Cancellation and deadline** end the wait at once; the node is removed in the background.
 /// - **Session loss**: holders lose their hold. A waiter throws `sessionExpired` if it uses a `ZooKeeperClient`, and
 ///   queues again on the next session if it uses an `EnsembleClient`. If only the connection is lost, waiters keep
 ///   waiting, and holders continue until the hold window lapses.
@@ -25,12 +25,13 @@ public import ConclaveCore
 ///   hanging. With `isReentrant`, nested scopes with the same path and client in one task tree share a hold, which ends
 ///   with the last scope. A nested `acquire` is still an error. Sibling scopes, such as those in a task group, run one
 ///   at a time.
-/// - **Lock-delay**: if you set one, a hold that ends without a release (its session ends, its window lapses or its
-///   node is deleted) makes the next holder wait this long, because writes of the lost holder may still arrive. This is
-///   for resources that cannot check tokens (Chubby, 2.4). It costs one more request for each acquire. The delay starts
-///   when a contender first notices that the holder is gone. Clients that were already waiting measure it on their own
-///   clock, and later ones on the leader's. Only a leader's clock that jumps forward shortens it. Clients of other
-///   libraries do not wait.
+/// - **Lock-delay**: if you set `lockDelay` and a holder loses the lock without releasing it, the next holder waits for
+///   that time, because the previous holder's writes may still arrive. A holder loses the lock when its session ends,
+///   its hold window lapses or its node is deleted. The delay is meant for resources that cannot check tokens (Chubby,
+///   2.4). It costs one more request for each acquire. The delay starts when a contender first notices that the holder
+///   is gone. Clients that were already waiting measure it on their own clock, and later clients use the clock of the
+///   ensemble's leader. The delay is shortened only if that clock jumps forward. Clients of other libraries do not
+///   wait.
 /// - **Source**: ZooKeeper's recipe for locks; Curator's layout.
 public struct DistributedLock: Sendable {
     /// The order in which waiters get the lock.
@@ -48,7 +49,7 @@ public struct DistributedLock: Sendable {
     private let isReentrant: Bool
     private let lockDelay: Duration?
 
-    /// A lock at a path, which is created when it is first needed.
+    /// Creates a handle for the lock at a path. The lock's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that contends.
@@ -73,19 +74,19 @@ public struct DistributedLock: Sendable {
 
     /// Waits for the lock, runs the body, releases the lock.
     ///
-    /// The body keeps the caller's isolation, and may use what is not `Sendable`.
-    /// It runs in a child task that is cancelled when the hold is lost or the caller is cancelled; in either case the
-    /// call returns only when the body has ended. By then the lock's node has normally been deleted. After a lost
-    /// connection, a lost hold or a cancellation the delete may continue in the background, and other contenders wait
-    /// until it succeeds or the session ends.
+    /// The body keeps the caller's isolation, and may use values that are not `Sendable`. It runs in a child task that
+    /// is cancelled when the hold is lost or the caller is cancelled; in either case the call returns only when the
+    /// body has ended. By then the lock's node has normally been deleted. After a lost connection, a lost hold or a
+    /// cancellation the delete may continue in the background, and other contenders wait until it succeeds or the
+    /// session ends.
     ///
     /// - Parameters:
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     ///   - onPosition: is called with the place in the queue, see ``acquire(timeout:onPosition:)``.
     ///   - body: runs while the lock is held. The grant has the fencing token.
-    /// - Throws: what the body throws; `holdLost` if the hold ended first, with the body's error as its cause;
-    ///   `deadlineExceeded`, `cancelled`, `sessionExpired`, `selfDeadlock` or what a request threw if there was no
-    ///   hold.
+    /// - Throws: the body's error, or `holdLost` if the lock was lost before the body ended, with the body's error as
+    ///   its cause. If the lock cannot be acquired, the call throws `deadlineExceeded`, `cancelled`, `sessionExpired`,
+    ///   `selfDeadlock` or the error of a failed request.
     public func withLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
@@ -158,7 +159,7 @@ public struct DistributedLock: Sendable {
         return [holder]
     }
 
-    /// Asks a holder to give up; see ``Contenders/requestRevocation(of:)``.
+    /// Asks a holder to release the lock; see ``Contenders/requestRevocation(of:)``.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
         try await Revocation.request(contender.path, with: sessions.session)

@@ -1,4 +1,5 @@
-/// The resource's side of fencing: refuses tokens below the highest seen (S4).
+/// Protects a resource by rejecting fencing tokens that are lower than the highest token it has seen (S4 in
+/// `docs/Safety.md`).
 ///
 /// Ask the guard before every read as well as before every write. If only writes are checked, a stale holder can write
 /// between the new holder's read and its write, and that accepted update is then overwritten. This holds for the tokens
@@ -22,7 +23,8 @@
 /// ```
 ///
 /// Keep one guard for each protected thing. It is not thread-safe, so use it in the same transaction or actor as the
-/// data. Store ``highest`` with the data whenever it changes, because a guard that forgets protects nothing.
+/// data. Store ``highest`` with the data whenever it changes, because a guard that loses this value in a restart would
+/// admit stale tokens.
 public struct FenceGuard: Hashable, Sendable, Codable {
     /// The highest token admitted so far; `nil` before the first.
     public private(set) var highest: FencingToken?
@@ -30,9 +32,10 @@ public struct FenceGuard: Hashable, Sendable, Codable {
     /// Creates a guard. Pass the stored value of ``highest`` to restore a guard after a restart.
     public init(highest: FencingToken? = nil) { self.highest = highest }
 
-    /// Admits a token that is at least the highest seen and remembers it; throws for an older one and changes nothing.
+    /// Accepts and records a token unless it is lower than the highest token so far. A lower token makes the call
+    /// throw, and leaves the guard unchanged.
     ///
-    /// The same token may come any number of times: a holder writes more than once.
+    /// The same token is accepted any number of times, so that a holder can write more than once.
     public mutating func admit(_ token: FencingToken) throws(StaleToken) {
         if let highest, token < highest { throw StaleToken(token: token, highest: highest) }
         highest = token

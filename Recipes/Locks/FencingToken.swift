@@ -5,10 +5,10 @@ public import ConclaveCore
 ///
 /// Record it in the storage before the first read, and send it with every write; ``FenceGuard`` explains why.
 ///
-/// It is the zxid of the transaction that created the holder's node, as an unsigned 64-bit number: unique in an
-/// ensemble, never reused, and greater than the token of every earlier grant of the same lock or election (S2). A
-/// reader's token is below that of every later writer. Tokens of different ensembles, or of one whose data was wiped,
-/// do not compare.
+/// The token is the zxid of the transaction that created the holder's node, as an unsigned 64-bit number. It is unique
+/// in an ensemble, never reused, and greater than the token of every earlier grant of the same lock or election (S2 in
+/// `docs/Safety.md`). A reader's token is below that of every later writer. Do not compare tokens from different
+/// ensembles, or from before and after an ensemble's data was wiped.
 public struct FencingToken: RawRepresentable, Hashable, Sendable {
     /// The number. For a token that an ensemble has given, `Int64(rawValue)` fits a signed 64-bit column.
     public let rawValue: UInt64
@@ -29,7 +29,7 @@ extension FencingToken: Comparable {
 }
 
 extension FencingToken: LosslessStringConvertible {
-    /// Reads what ``description`` writes: a decimal number.
+    /// Parses a token from the decimal form that ``description`` returns.
     public init?(_ description: String) {
         guard let rawValue = UInt64(description) else { return nil }
         self.rawValue = rawValue
@@ -40,12 +40,12 @@ extension FencingToken: LosslessStringConvertible {
 }
 
 extension FencingToken: Codable {
-    /// Reads the bare number.
+    /// Decodes a token from a single number.
     public init(from decoder: any Decoder) throws {
         rawValue = try decoder.singleValueContainer().decode(UInt64.self)
     }
 
-    /// Writes the bare number.
+    /// Encodes the token as a single number.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(rawValue)

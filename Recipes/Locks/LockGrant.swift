@@ -37,14 +37,14 @@ public final class LockGrant: Sendable {
     /// Whether it is held exclusively or shared.
     public var mode: Mode { hold.isShared ? .shared : .exclusive }
 
-    /// The path of the contender's node, as the client that acquired sees it; the first of ``paths``.
+    /// The path of the contender's node, relative to the client's chroot; the first of ``paths``.
     public var path: String { hold.path }
 
     /// The paths of all nodes that stand for the hold: several for a ``MultiLock`` and for several leases of a
     /// ``DistributedSemaphore``.
     public var paths: [String] { hold.nodes.map(\.path) }
 
-    /// The session that the node belongs to: always the client's own (S6).
+    /// The session that owns the node, which is always a session of this client.
     public var session: SessionID { hold.session }
 
     /// The time until which no other client can take over the lock. Each reply that confirms the session extends it.
@@ -62,11 +62,11 @@ public final class LockGrant: Sendable {
     /// Why the lock was lost. It is `nil` while the lock is held, and after a release that found the node in place.
     public var loss: HoldLoss? { hold.loss }
 
-    /// Waits for the end: returns the reason of a loss, or `nil` after a release. Throws if the waiting task is
-    /// cancelled.
+    /// Waits until the hold ends, and returns why the lock was lost, or `nil` after a release. Throws if the waiting
+    /// task is cancelled.
     ///
-    /// Any number of tasks may wait, also after the end. Loss is told once, before any later grant of the same client
-    /// (S9).
+    /// Any number of tasks may wait, even after the hold has ended. If the loss frees the lock for another task of this
+    /// client, the loss is reported before that task gets its grant (S9 in `docs/Safety.md`).
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
     /// Waits until another client asks the holder to release (``Contenders/requestRevocation(of:)``, or Curator's
@@ -87,14 +87,14 @@ public final class LockGrant: Sendable {
     /// One sequencer for each node in ``paths``.
     public var sequencers: [Sequencer] { hold.sequencers }
 
-    /// Sends operations that take effect, all or none, only if the lock is still held when they do (S3).
+    /// Performs a transaction that takes effect only if the lock is still held (S3 in `docs/Safety.md`).
     ///
     /// This is safe under any pause, partition or clock error, because the servers check the holder's node in the same
     /// transaction.
     ///
     /// - Returns: the result of each operation.
     /// - Throws: `ZooKeeperError` with code `holdLost` if the hold has ended, in which case nothing has happened;
-    ///   else what the transaction throws. After `connectionLoss` the outcome is unknown.
+    ///   otherwise the transaction's error. After `connectionLoss` the outcome is unknown.
     /// - Cost: one request.
     @discardableResult
     public func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
@@ -116,8 +116,8 @@ public final class LockGrant: Sendable {
 
 /// Why a hold ended although its owner had not released it.
 public enum HoldLoss: Hashable, Sendable, CustomStringConvertible {
-    /// No server confirmed the session in time, so that another client may hold from now on; the session may still
-    /// live.
+    /// No server confirmed the session in time, so another client may now acquire the lock. The session may still be
+    /// alive.
     case windowLapsed
     /// The session has expired, was closed or was refused.
     case sessionOver

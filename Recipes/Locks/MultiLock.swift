@@ -47,7 +47,7 @@ public struct MultiLock: Sendable {
         self.init(client, paths.map { .lock($0) }, identity: identity, acl: acl)
     }
 
-    /// Locks to be held together.
+    /// Creates a multi-lock from exclusive, read and write locks.
     ///
     /// - Parameters:
     ///   - client: the session that contends.
@@ -88,7 +88,7 @@ public struct MultiLock: Sendable {
     /// Waits for all the locks.
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    /// - Throws: `badArguments` for no locks, too many, or the same path twice; else as
+    /// - Throws: `badArguments` for no locks, too many, or the same path twice; otherwise the same errors as
     ///   ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquire(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
         try await acquire(timeout: timeout, onPosition: nil)

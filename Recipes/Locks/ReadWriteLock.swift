@@ -3,12 +3,14 @@ public import ConclaveCore
 
 /// A lock that many clients may hold for reading, or one client for writing.
 ///
-/// Fair in the order of arrival: a reader that comes after a waiting writer waits behind it, so writers do not starve.
+/// The lock is granted in order of arrival. A reader that comes after a waiting writer waits behind it, so writers do
+/// not starve.
 ///
-/// - **Guarantee**: S1–S9 in `docs/Safety.md`, where a contender holds if no earlier contender excludes it. A reader's
-///   token is lower than the token of every later writer.
+/// - **Guarantee**: a reader holds the lock when no writer is ahead of it, and a writer when no contender is ahead of
+///   it (S1–S9 in `docs/Safety.md`). A reader's token is lower than the token of every later writer.
 /// - **Layout**: `<path>/_c_<uuid>-__READ__<number>` and `…-__WRIT__<number>`, those of Curator's
-///   `InterProcessReadWriteLock`. Any other sequential child counts as a writer, kazoo's `__rlock__` as a reader.
+///   `InterProcessReadWriteLock`. The `__rlock__` nodes of kazoo count as readers, and any other sequential child
+///   counts as a writer.
 /// - **Cancellation, deadline, session loss, self-deadlock**: as for ``DistributedLock``. A task that holds the write
 ///   lock and requests the read lock gets `selfDeadlock`; use ``downgrade(_:)`` instead.
 /// - **Cost**: see `docs/RecipeCosts.md`.
@@ -16,7 +18,7 @@ public import ConclaveCore
 public struct ReadWriteLock: Sendable {
     let contenders: Contenders
 
-    /// A lock at a path, which is created when it is first needed.
+    /// Creates a handle for the lock at a path. The lock's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that contends.
@@ -29,7 +31,7 @@ public struct ReadWriteLock: Sendable {
 
     // MARK: - Scoped
 
-    /// Waits until it may read, runs the body, releases the lock; see
+    /// Waits for the read lock, runs the body, and releases the lock; see
     /// ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withReadLock<R>(
         timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
@@ -46,7 +48,7 @@ public struct ReadWriteLock: Sendable {
         return try await grant.hold.scope { try await body(grant) }
     }
 
-    /// Waits until it may write, runs the body, releases the lock; see
+    /// Waits for the write lock, runs the body, and releases the lock; see
     /// ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withWriteLock<R>(
         timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
@@ -63,7 +65,7 @@ public struct ReadWriteLock: Sendable {
         return try await grant.hold.scope { try await body(grant) }
     }
 
-    /// Waits until it may read, with the right to become the writer, and runs the body; see
+    /// Waits for a read lock that can be upgraded to the write lock, and runs the body; see
     /// ``acquireUpgradableRead(timeout:)``.
     public func withUpgradableReadLock<R>(
         timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
@@ -80,7 +82,7 @@ public struct ReadWriteLock: Sendable {
         return try await grant.hold.scope { try await body(grant) }
     }
 
-    /// Runs the body if no writer holds or waits and returns its result; else returns `nil` at once.
+    /// Runs the body under the read lock if no writer holds the lock or waits for it. Otherwise returns `nil` at once.
     public func tryWithReadLock<R>(_ body: (LockGrant) async throws -> R) async throws -> R? {
         guard let grant = try await tryAcquireRead() else { return nil }
         return try await grant.hold.scope { try await body(grant) }
@@ -200,14 +202,14 @@ public struct ReadWriteLock: Sendable {
         guard isDone else { throw ZooKeeperError(.deadlineExceeded, path: contenders.path) }
     }
 
-    /// Turns a hold for writing, or an upgradable one, into one for reading without letting a writer in between.
+    /// Turns a write lock or an upgradable read lock into a read lock. No writer can acquire the lock in between.
     ///
-    /// One transaction replaces the writer's node by a reader's at the same place in the queue, so readers behind it
-    /// get in and no writer overtakes (the defect of CURATOR-621). The token stays the writer's, so that it remains
-    /// below those of later writers.
+    /// One transaction replaces the writer's node with a reader's node at the same place in the queue. This admits the
+    /// readers behind it, and keeps waiting writers from overtaking it (the bug reported in CURATOR-621). The read lock
+    /// keeps the writer's token, which is lower than the tokens of later writers.
     ///
-    /// Inside a scope, the same grant is returned, and holds for reading until the body ends. A grant from an `acquire`
-    /// method is released, and a new grant is returned.
+    /// Inside a scope such as `withWriteLock`, the call returns the same grant, which is a read lock until the body
+    /// ends. A grant from an `acquire` method is released, and a new grant is returned.
     ///
     /// - Throws: `holdLost` if the hold had ended; `badArguments` for a grant that is not for writing at this path;
     ///   otherwise the transaction's error. A rejected transaction changes nothing. If the outcome is unknown, the lock
@@ -224,7 +226,7 @@ public struct ReadWriteLock: Sendable {
         try await contenders.list(limit: limit)
     }
 
-    /// Asks a holder to give up; see ``Contenders/requestRevocation(of:)``.
+    /// Asks a holder to release the lock; see ``Contenders/requestRevocation(of:)``.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
         try await contenders.requestRevocation(of: contender)

@@ -19,8 +19,8 @@ public import ConclaveCore
 /// only compares tokens needs no ensemble: see ``FenceGuard``.
 ///
 /// - **Shape**: `<mode> <token> <version or -> <path of the node>`, such as
-///   `exclusive 4294967301 - /shop/locks/orders/_c_…-lock-0000000007`; the path counts from the ensemble's root, so the
-///   two clients may have different chroots. Codable as this text.
+///   `exclusive 4294967301 - /shop/locks/orders/_c_…-lock-0000000007`; the path starts at the ensemble's root, so the
+///   holder and the receiver may have different chroots. The `Codable` conformance uses the same text.
 public struct Sequencer: Hashable, Sendable {
     /// The path of the holder's node, from the ensemble's root.
     public let node: String
@@ -46,7 +46,8 @@ public struct Sequencer: Hashable, Sendable {
     ///
     /// The result can be out of date immediately. For a guarantee, use ``checks(using:)`` or compare tokens.
     ///
-    /// - Throws: `badArguments` if the client's chroot does not contain the node; else what the requests throw.
+    /// - Throws: `badArguments` if the client's chroot does not contain the node; otherwise the error of a failed
+    ///   request.
     /// - Cost: 2 requests.
     public func isValid(using client: any SessionSource) async throws(ZooKeeperError) -> Bool {
         let path = try path(for: client.session)
@@ -58,10 +59,10 @@ public struct Sequencer: Hashable, Sendable {
         return parentVersion == nil || FencingToken(stat.czxid) == token
     }
 
-    /// Operations that let a transaction take effect only while the hold lasts: put them before those that depend on
-    /// it.
+    /// Returns checks that make a transaction fail unless the lock is still held. Put them before your own operations
+    /// in the transaction.
     ///
-    /// A transaction refused by them throws `noNode` or `badVersion` with the path of the lock or of its node.
+    /// If a check fails, the transaction throws `noNode` or `badVersion` with the path of the lock or of its node.
     public func checks(using client: any SessionSource) throws(ZooKeeperError) -> [WriteOperation] {
         let path = try path(for: client.session)
         guard let parentVersion, let parent = NodePath(path).parent else { return [.check(path)] }
@@ -79,7 +80,7 @@ public struct Sequencer: Hashable, Sendable {
 }
 
 extension Sequencer: LosslessStringConvertible {
-    /// Reads what ``description`` writes.
+    /// Parses a sequencer from the text form that ``description`` returns.
     public init?(_ description: String) {
         let words = description.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
         guard words.count == 4, let token = FencingToken(String(words[1])), words[3].hasPrefix("/") else { return nil }

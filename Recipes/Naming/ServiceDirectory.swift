@@ -44,7 +44,8 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
 
     /// A sequence that yields the current instances, and the latest list again after each change.
     ///
-    /// Ends with `nil` when the iterating task is cancelled or the directory closed, throws when the session is over.
+    /// The sequence ends when the iterating task is cancelled or the directory is closed, and throws when the session
+    /// is over.
     public var updates: Updates { Updates(directory: self) }
 
     /// Stops updating the directory. The cached instances stay readable.

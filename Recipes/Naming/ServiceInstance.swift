@@ -8,8 +8,8 @@
 ///  "registrationTimeUTC":1767225600000,"serviceType":"DYNAMIC","sslPort":null,"uriSpec":null}
 /// ```
 ///
-/// Metadata that a Java service is to read as a class of its own needs a member `@class` that names it, as Jackson
-/// writes it; without one Java sees a map.
+/// For a Java service to decode the metadata into one of its classes, the metadata needs a JSON field `@class` with the
+/// name of that class, following Jackson's convention. Without this field, Java decodes a map.
 public struct ServiceInstance<Metadata: Codable & Sendable>: Sendable {
     /// The name of the service.
     public var service: String

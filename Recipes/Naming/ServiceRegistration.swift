@@ -14,8 +14,8 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         case released
         /// Another session has registered the same id.
         case replaced
-        /// The session is over, in which case registering again needs a new session, or the servers have rejected a
-        /// request.
+        /// The servers have rejected a request, or the session is over. In the latter case, registering again needs a
+        /// new session.
         case failed(ZooKeeperError)
     }
 

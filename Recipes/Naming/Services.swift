@@ -47,7 +47,8 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     /// Registers an instance until it is released, the handle is dropped or the session is over.
     ///
     /// - Parameters:
-    ///   - instance: its ``ServiceInstance/registeredMilliseconds`` becomes the present time if it is 0.
+    ///   - instance: the instance to register. If its ``ServiceInstance/registeredMilliseconds`` is 0, the current time
+    ///     is used.
     ///   - timeout: how long to try at most; `nil` tries until it is done.
     /// - Throws: `badArguments` if the service name or id is not a valid node name; `deadlineExceeded`, `cancelled`,
     ///   `sessionExpired`, or the error from encoding the metadata or from a request. A failed call leaves no node

@@ -18,7 +18,7 @@ import RecipeLayouts
 ///   `<path>/queue`, as for a ``DistributedLock``.
 /// - **Order**: waiters get numbers in order of arrival, but a newcomer that finds a free number may take it first.
 /// - **No herd effect**: a number that becomes free wakes one waiter.
-/// - **Cancellation and deadline** end the wait and leave no node behind (S7).
+/// - **Cancellation and deadline** end the wait and leave no node behind.
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
 ///   Holders lose their hold, and the number becomes free. To keep ids generated with that number from repeating, wait
 ///   until the clock has passed the previous holder's timestamps, or use ``WorkerSlot/token``.

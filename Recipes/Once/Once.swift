@@ -18,7 +18,8 @@ import RecipeLayouts
 /// - **Layout**: a ``DistributedLock`` at `<path>/runners`, and the persistent node `<path>/done` with the identity of
 ///   the process that did the work. Delete that node to have the work done again.
 /// - **Cancellation and deadline** end the wait at once.
-/// - **Session loss**: as ``DistributedLock``. The record stays.
+/// - **Session loss**: callers behave like the holders and waiters of a ``DistributedLock``. Work that is recorded as
+///   done stays done.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 public struct Once: Sendable {
     /// The lock queue of the callers. Its holder does the work.
@@ -28,7 +29,7 @@ public struct Once: Sendable {
     private var sessions: any SessionSource { runners.sessions }
     private var donePath: String { Self.donePath(path) }
 
-    /// One piece of work at a path, which is created when it is first needed.
+    /// Creates a handle for one piece of work at a path. The node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that waits and works.

@@ -22,12 +22,13 @@ import RecipeLayouts
 ///   takes it.
 /// - **Layout**: members are in `path/members/<member>`, the election in `path/assigner`, and the assignment in
 ///   `path/assignment` as JSON. `path/shares/<share>` is a ``DistributedLock``.
-/// - **Cancellation**: every share's body is cancelled and waited for, its lock released, then the group is left.
-/// - **Session loss**: every body is cancelled, ``run(_:)`` throws `holdLost`; with an `EnsembleClient` it takes part
-///   again with the next session.
+/// - **Cancellation**: the member cancels each share's body, waits for the body to end, and releases the share's lock.
+///   Then the member leaves the group.
+/// - **Session loss**: every body is cancelled, and ``run(_:)`` throws `holdLost`. With an `EnsembleClient`, the member
+///   instead rejoins on the next session.
 /// - **Cost**: see `docs/RecipeCosts.md`.
-/// - **Source**: Kafka's cooperative sticky assignment for what moves; ``DistributedLock`` and ``MasterElection`` for
-///   the rest.
+/// - **Source**: shares move as in Kafka's cooperative sticky assignment. The recipe is built on ``DistributedLock``
+///   and ``MasterElection``.
 public struct Partitioner: Sendable {
     private(set) var sessions: any SessionSource
     let path: String

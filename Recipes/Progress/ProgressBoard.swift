@@ -93,8 +93,8 @@ public struct ProgressBoard: Sendable {
         return ProgressWorker(board: self, membership: membership, report: report)
     }
 
-    /// Removes the oldest of the finished and failed workers. Their units leave the sums, and so do those of the
-    /// workers that `keepingFinished` has removed before.
+    /// Removes the oldest of the finished and failed workers. Their units no longer count in the totals, and neither do
+    /// the units of workers that `keepingFinished` removed earlier.
     ///
     /// - Returns: how many were removed.
     @discardableResult

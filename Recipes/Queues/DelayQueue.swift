@@ -26,7 +26,7 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: how many items there may be, claimed ones and those that are not due included; `nil` for no limit.
+    ///   - limit: the maximum number of items, including those that are claimed or not yet due; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - identity: the name under which other clients see this consumer, such as a host name.
     ///   - acl: the access control list of new nodes.

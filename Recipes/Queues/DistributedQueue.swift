@@ -16,13 +16,14 @@ import RecipeLayouts
 /// - **Guarantee**: after `put` has returned, the item is in the queue exactly once, even if connections were lost
 ///   meanwhile. `take` hands each item to one caller only. `consume` and `receive` deliver an item until a consumer
 ///   finishes it: at least once, and to one consumer at a time as long as that consumer's session lives.
-/// - **Order**: a single client takes items in the order in which they were put. Concurrent clients spread out as they
-///   collide, over the first 512 items at most, so an item may be overtaken by that many others.
+/// - **Order**: a single client takes items in the order in which they were put. When clients compete for the same
+///   item, they reduce conflicts by choosing at random among up to 512 items at the front of the queue, so an item may
+///   be overtaken by that many others.
 /// - **Layout**: `<path>/qn-<n>`, or Curator's or kazoo's names; items of all three layouts can be taken.
 ///   `<path>-state` holds the claims and the waiting clients, and `<path>-dead` the dead letters.
 /// - **Cancellation** and deadlines end a wait, even without a connection. If a transaction has been sent, the call
-///   waits at most a second for the reply. Items that a take may have removed then go back to the end of the queue, so
-///   that they are not lost.
+///   waits at most a second for the reply. If the interrupted call may have removed items, the client puts them back at
+///   the end of the queue, so that they are not lost.
 /// - **Non-blocking calls** (the `try` methods, and a timeout of zero) throw `connectionLoss` while there is no
 ///   connection.
 /// - **Session loss**: calls throw, and claimed items become free. A put or take in flight has an unknown outcome. With
@@ -42,7 +43,7 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: how many items there may be, claimed ones included; `nil` for no limit.
+    ///   - limit: the maximum number of items, including claimed items; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts.
     ///   - identity: the name under which other clients see this consumer, such as a host name.
@@ -104,8 +105,8 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// body returns, its item leaves the queue. When it throws, the item is handed out again after a while.
     ///
     /// The body keeps the caller's isolation, and runs in a child task that is cancelled when the claim is lost. Items
-    /// that were handed out too often go to the ``deadLetters``. A delivery does not count if its body throws after the
-    /// task was cancelled or the client closed.
+    /// that were handed out too often go to the ``deadLetters``. A delivery does not count towards the delivery limit
+    /// if its body throws after the task was cancelled or the client closed.
     ///
     /// - Parameters:
     ///   - pauses: the backoff before a failed item is delivered again. This client keeps its claim meanwhile. If its

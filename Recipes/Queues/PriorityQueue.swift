@@ -13,7 +13,8 @@ import RecipeLayouts
 /// Guarantees, cancellation, session loss and limits are the same as for ``DistributedQueue``, with these differences:
 ///
 /// - **Order**: the lowest priority value comes first, and equal priorities are first in, first out. A take considers
-///   every item that was put before the take began. Concurrent clients spread out only over items of the same priority.
+///   every item that was put before the take began. Competing clients may take items out of order, but only among items
+///   of the same priority.
 /// - **Layout**: `<path>/queue-<priority><n>` as in Curator's `DistributedPriorityQueue`, or
 ///   `<path>/entry-<priority>-<n>` as in kazoo's `Queue`. Items of both layouts share one order, and an item without a
 ///   priority has priority 0.
@@ -27,7 +28,7 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: how many items there may be, claimed ones included; `nil` for no limit.
+    ///   - limit: the maximum number of items, including claimed items; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts: as Curator does, or as kazoo does, which allows
     ///     priorities from 0 to 999.

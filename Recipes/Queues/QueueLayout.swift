@@ -5,8 +5,8 @@ import RecipeLayouts
 public enum QueueLayout: Hashable, Sendable, CaseIterable {
     /// The layout of Apache ZooKeeper's queue recipe: nodes are named `qn-<n>` and hold the item's bytes unchanged.
     case zooKeeper
-    /// `queue-<n>`, the item in Curator's envelope: the layout of Curator's `DistributedQueue`,
-    /// `DistributedPriorityQueue` and `DistributedDelayQueue`.
+    /// The layout of Curator's `DistributedQueue`, `DistributedPriorityQueue` and `DistributedDelayQueue`: nodes are
+    /// named `queue-<n>` and hold the item in Curator's envelope format.
     case curator
     /// The layout of kazoo's `Queue`: nodes are named `entry-<priority>-<n>` and hold the item's bytes unchanged.
     /// Priorities range from 0 to 999, and a FIFO queue uses 100.

@@ -4,7 +4,7 @@
 /// consumer that keeps failing also backs off before it claims another item, from a tenth of a second up to half a
 /// minute, so that an outage does not fail every item in the queue. The first success resets that backoff.
 public struct RetryPauses: Hashable, Sendable {
-    /// The pause after the first delivery; each further one is four times as long.
+    /// The pause after the first delivery. Each further pause is four times as long as the previous pause.
     public var first: Duration
     /// The longest pause.
     public var longest: Duration

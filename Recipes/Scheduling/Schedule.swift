@@ -13,10 +13,11 @@ import RecipeLayouts
 /// Every process calls ``run(_:)``. One of them is the active scheduler and runs the job, while the others stand by
 /// without being woken.
 ///
-/// - **Guarantee**: a due time is claimed in the ensemble before its run begins, in order, and at most `attempts`
-///   times. Each run has a fencing token above those of all earlier runs.
+/// - **Guarantee**: the scheduler claims each due time in the ensemble before it starts the run. Due times are claimed
+///   in order, and each at most `attempts` times. Each run has a fencing token above those of all earlier runs.
 /// - **Clock**: the clock of the ensemble's leader decides what is due. The schedulers' wall clocks do not matter.
-/// - **Layout**: `<path>/state` and `<path>/control`, JSON, and a lock at `<path>/schedulers`; see <doc:NodeLayouts>.
+/// - **Layout**: `<path>/state` and `<path>/control` hold JSON, and `<path>/schedulers` is a lock; see
+///   <doc:NodeLayouts>.
 /// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process
 ///   stands by again.
 /// - **Cost**: see `docs/RecipeCosts.md`.
@@ -33,7 +34,8 @@ public struct Schedule: Sendable {
 
     /// The policy for due times that arrive while the job is still running.
     public enum Overrun: Hashable, Sendable {
-        /// The next run begins when the job has ended. Several such times are treated as ``Missed`` says.
+        /// The next run begins when the job has ended. If several due times have passed by then, the ``Missed`` policy
+        /// applies to them.
         case delay
         /// Skips such due times, unless the schedule is still catching up on older ones.
         case skip

@@ -4,8 +4,8 @@ import ConclaveCore
 /// The pauses and manual runs that operators have requested and the scheduler has not finished handling.
 ///
 /// They are stored apart from the schedule's state, because the state node's version fences the current run, and
-/// because earlier releases drop JSON keys that they do not know. Times are milliseconds since 1970 by the ensemble's
-/// clock.
+/// because a scheduler drops the JSON keys that it does not know when it rewrites the state. Times are milliseconds
+/// since 1970 by the ensemble's clock.
 package struct ScheduleControl: Equatable, NodeRecord {
     struct Pause: Equatable, Codable {
         var from: Int64

@@ -54,7 +54,7 @@ package struct ScheduleState: Equatable, NodeRecord {
     /// When a scheduler with a different timetable took over. Due times of ``timetable`` up to then must still be
     /// handled.
     package private(set) var changed: Int64?
-    /// Whether the scheduler that last wrote this state obeys ``ScheduleControl``. Earlier releases drop this key.
+    /// Whether the scheduler that last wrote this state obeys ``ScheduleControl``. Other schedulers drop this key.
     package private(set) var controlled: Bool?
     /// All due times up to and including this time have been handled.
     package private(set) var done: Int64

@@ -2,7 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// A limited number of leases for all clients of an ensemble.
+/// A counting semaphore, which shares a limited number of leases among all clients of an ensemble.
 ///
 /// ```swift
 /// let imports = DistributedSemaphore(client, at: "/semaphores/imports", limit: 4)
@@ -11,17 +11,17 @@ import RecipeLayouts
 /// }
 /// ```
 ///
-/// - **Guarantee**: at no zxid do more leases exist than the limit that was in force when the newest of them was
-///   given. First come, first served; tokens grow from grant to grant. What S3 and S5–S9 of the safety statement say
-///   of a lock's hold is true of a lease.
+/// - **Guarantee**: leases are granted only if the total then stays within the current limit. Waiters are served in
+///   order of arrival, and fencing tokens increase with each grant. The lock guarantees S3 and S5–S9 in
+///   `docs/Safety.md` also apply to leases.
 /// - **Limit**: either a fixed number that all clients must agree on, or a node that can be changed at any time.
 ///   Raising the limit admits waiters at once, and lowering it revokes no lease.
-/// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is the queue,
-///   `<path>/leases/_c_<uuid>-lease-<n>` a lease; all ephemeral, the identity as data. The limit's node holds four
-///   bytes, big-endian, as Curator's `SharedCount`.
+/// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is a waiter, and
+///   `<path>/leases/_c_<uuid>-lease-<n>` is a lease. Both nodes are ephemeral and hold the client's identity. The
+///   limit's node holds four big-endian bytes, as in Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
-/// - **Session loss**: waiters throw `sessionExpired`, leases are lost. A lost connection alone ends neither. With an
-///   `EnsembleClient`, waiters instead keep waiting on the next session.
+/// - **Session loss**: waiters throw `sessionExpired`, and holders lose their leases. A lost connection alone ends
+///   neither. With an `EnsembleClient`, waiters instead keep waiting on the next session.
 /// - **Cost**: see `docs/RecipeCosts.md`.
 /// - **Source**: Curator's layout. Curator creates a lease and then waits, whereas this recipe waits and then takes its
 ///   leases in one transaction.
@@ -49,7 +49,7 @@ public struct DistributedSemaphore: Sendable {
     ///   - client: the session that contends.
     ///   - path: the node reserved for the queue and the leases.
     ///   - limitPath: the node of the limit, outside of `path/locks` and `path/leases`.
-    ///   - initialLimit: what is written there if there is no such node yet.
+    ///   - initialLimit: the limit to store if the node at `limitPath` does not exist yet.
     ///   - identity: what others see in ``contenders(limit:)``.
     ///   - acl: the access control list of the nodes that this semaphore creates.
     public init(
@@ -67,13 +67,13 @@ public struct DistributedSemaphore: Sendable {
 
     // MARK: - Scoped
 
-    /// Waits for leases, runs the body, returns the leases.
+    /// Waits for leases, runs the body, and releases the leases.
     ///
     /// The body runs in a child task that is cancelled when a lease is lost or the caller is cancelled; the call
     /// returns only when the body has ended.
     ///
     /// - Parameters:
-    ///   - permits: how many leases, all or none.
+    ///   - permits: the number of leases, which are granted together or not at all.
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     ///   - body: runs while the leases are held. The grant has the fencing token.
     /// - Throws: as ``DistributedLock/withLock(timeout:onPosition:_:)``.
@@ -107,9 +107,9 @@ public struct DistributedSemaphore: Sendable {
     /// A client that wants many leases waits at the head of the queue until enough are free. Those behind it wait too.
     ///
     /// - Parameters:
-    ///   - permits: how many, all or none.
+    ///   - permits: the number of leases, which are granted together or not at all.
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    /// - Throws: `badArguments` for more permits than a fixed limit, or fewer than one; else as
+    /// - Throws: `badArguments` for more permits than a fixed limit, or fewer than one; otherwise the same errors as
     ///   ``DistributedLock/acquire(timeout:onPosition:)``.
     public func acquire(permits: Int = 1, timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
         try await acquire(permits: permits, timeout: timeout, onPosition: nil)
@@ -159,7 +159,7 @@ public struct DistributedSemaphore: Sendable {
 
     /// Changes a shared limit for all clients. Raising it admits waiters at once, and lowering it revokes no lease.
     ///
-    /// - Throws: `badArguments` if the limit is fixed; else what the write throws.
+    /// - Throws: `badArguments` if the limit is fixed; otherwise the error of a failed request.
     public func setLimit(_ limit: Int32) async throws(ZooKeeperError) {
         guard case .shared(let path, _) = plan.limit else {
             throw ZooKeeperError(.badArguments, path: plan.path, message: "the limit of this semaphore is fixed")

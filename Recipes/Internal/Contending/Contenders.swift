@@ -71,15 +71,15 @@ public struct Contenders: Sendable {
         return contenders
     }
 
-    /// Asks a holder to give up what it holds; the holder decides whether and when it does.
+    /// Asks a holder to release its lock or leases. The holder decides whether and when to do so.
     ///
     /// The holder's ``LockGrant/revocationRequested()`` returns, or the listener of Curator's `makeRevocable` is
     /// called. The request overwrites the holder's identity. For a first-come lock it reaches the current holder.
     ///
-    /// The leader of an election does not listen for the request. A candidate's node is left alone if the write could
-    /// stall a `LeaderLatch` of Curator's behind it.
+    /// The leader of an election does not listen for the request. The request is not written to a candidate's node if
+    /// Curator's `LeaderLatch` could be watching that node, because the write would stall the latch.
     ///
-    /// - Returns: `false` if its node has gone, or was left alone.
+    /// - Returns: `false` if the contender's node no longer exists, or if the request was not written.
     /// - Cost: one request; three for a candidate of an election.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {

@@ -39,6 +39,9 @@ public final class EnsembleClient: SessionSource {
     /// Creates a client without waiting. It does not contact the servers yet, except to close a session that a dead
     /// process has left in the options' `sessionFile`.
     ///
+    /// Prefer this initialiser to `withEnsembleClient` if a framework manages the client's lifetime. Call `close()`
+    /// when you are done, or call `run()`, which closes the client when its task is cancelled.
+    ///
     /// - Parameters:
     ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
     ///   - options: the options for each session.
@@ -176,6 +179,8 @@ public final class EnsembleClient: SessionSource {
 }
 
 /// Runs `body` with an ``EnsembleClient``, and closes the client afterwards, even if `body` throws or is cancelled.
+///
+/// This is the usual way to connect. Create one client for your process, and pass it to every recipe.
 ///
 /// ```swift
 /// try await withEnsembleClient(connectingTo: "zk1:2181,zk2:2181,zk3:2181") { ensemble in

@@ -12,14 +12,14 @@ import ConclaveSystem
 /// The signal cancels the body. When the body has ended, the client is closed and the call returns, so another replica
 /// can take over at once. A further signal, more than a second after the first, ends the process immediately.
 ///
-/// The call replaces the process's handlers of these two signals, and restores them before it returns. Leave the
-/// argument out if another package, such as swift-service-lifecycle, handles them.
+/// The call replaces the process's handlers of these two signals, and restores them before it returns. Omit
+/// `stopsOnSignal` if another package, such as swift-service-lifecycle, handles them.
 ///
 /// - Parameters:
 ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
 ///   - options: the options of each session.
 ///   - stopsOnSignal: whether to handle the signals. The library never does so otherwise.
-///   - body: keeps the caller's isolation.
+///   - body: the service, which runs with the caller's actor isolation.
 /// - Throws: what the body throws, except for the cancellation that a signal has caused; `badArguments` for an invalid
 ///   connect string or invalid options.
 public func withEnsembleClient(

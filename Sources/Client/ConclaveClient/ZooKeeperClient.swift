@@ -14,6 +14,7 @@ import ConclaveSystem
 /// ```
 ///
 /// The client reconnects automatically, but it never replaces an expired **session**. A new session needs a new client.
+/// For a long-running service, prefer `EnsembleClient`, which replaces expired sessions.
 ///
 /// - Requests are sent in call order. Requests in flight when the connection is lost throw `connectionLoss`, and their
 ///   outcome is **unknown**. Calls made while disconnected wait for the next connection.
@@ -72,6 +73,9 @@ public final class ZooKeeperClient: Sendable {
     }
 
     /// Connects and waits for the session.
+    ///
+    /// Prefer this method to `withEnsembleClient` only if you need a single session that outlives a closure. Call
+    /// `close()` when you are done.
     ///
     /// - Parameters:
     ///   - servers: a connect string, `host:port,host:port/chroot`. Ports default to 2181, IPv6 addresses go in
@@ -174,6 +178,9 @@ extension ZooKeeperClient: CustomStringConvertible, CustomReflectable {
 }
 
 /// Connects, runs `body`, and closes the client afterwards, even if `body` throws or is cancelled.
+///
+/// Prefer this function to `withEnsembleClient` for a short task that should use one session, and fail if that session
+/// is lost.
 public func withZooKeeperClient<R>(
     connectedTo servers: String, options: ZooKeeperClient.Options = .init(),
     _ body: (ZooKeeperClient) async throws -> R

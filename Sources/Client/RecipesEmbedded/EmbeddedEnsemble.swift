@@ -4,6 +4,9 @@ import ConclaveSystem
 
 /// Runs one server of an ensemble inside this process, and runs `body` with a client of that ensemble.
 ///
+/// Prefer this function to `withEnsembleClient` if your service has at least three replicas with stable host names and
+/// disks, and you do not want to operate separate servers.
+///
 /// ```swift
 /// try await withEmbeddedEnsemble(
 ///     members: ["shop-0.shop", "shop-1.shop", "shop-2.shop"], dataDirectory: "/var/lib/shop", secret: secret
@@ -23,8 +26,8 @@ import ConclaveSystem
 ///   - members: the replicas that run a server, in any order, each as `host` or `host:port`. A member uses its port,
 ///     2181 by default, and the next two. List three or five members; the limit is seven.
 ///   - dataDirectory: a directory that belongs to this replica alone and survives restarts. It is created if necessary.
-///   - secret: the password that members and clients prove to each other. It needs at least 16 characters, not
-///     counting whitespace at its end, which is ignored. It may be `nil` only if all ports are on loopback.
+///   - secret: the password with which members and clients authenticate each other. It needs at least 16 characters,
+///     not counting whitespace at its end, which is ignored. It may be `nil` only if all ports are on loopback.
 ///   - options: this replica's role, its logging hook, and settings for the client and the server.
 ///   - stopsOnSignal: whether SIGTERM and SIGINT cancel the body, as in `withEnsembleClient`. Otherwise the call
 ///     handles no signal.

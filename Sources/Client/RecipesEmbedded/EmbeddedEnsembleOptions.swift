@@ -22,8 +22,9 @@ public struct EmbeddedEnsembleOptions: Sendable {
     public var role: Role
     /// A second secret that this replica accepts but never presents. Set it while you change the secret.
     public var alternateSecret: String?
-    /// The options of the client that the body gets. The login is added to them, and `sessionFile` defaults to a file
-    /// in the data directory. If `tls` is set, the server's port for clients speaks only TLS.
+    /// The options of the client that the body gets. A credential for the ensemble's secret is added to them, and
+    /// `sessionFile` defaults to a file in the data directory. If `tls` is set, the server's port for clients speaks
+    /// only TLS.
     public var client: ZooKeeperClient.Options
     /// Keys and values of the server's configuration file, such as `["admin.serverPort": "8080"]`; see
     /// `docs/ConfigurationKeys.md`. Unknown keys are refused, and so are keys that the members, the data directory

@@ -111,7 +111,8 @@ public final class TestEnsemble: Sendable {
     ///
     /// Only waits that have already started are shortened; see ``EnsembleClock/untilWaiting(longerThan:tasks:)``.
     ///
-    /// - Throws: `.badArguments` for a negative time or more than a hundred years, `.cancelled`.
+    /// - Throws: `.badArguments` for a duration that is negative or longer than a hundred years; `.cancelled` if the
+    ///   task is cancelled.
     public func advance(by duration: Duration) async throws(ZooKeeperError) {
         guard (.zero ... .seconds(100 * 366 * 86_400)).contains(duration) else {
             throw ZooKeeperError(.badArguments, message: "the clock can advance by 0 to 100 years, not \(duration)")

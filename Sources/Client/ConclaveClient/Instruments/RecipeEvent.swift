@@ -20,8 +20,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let released = Self(rawValue: "released")
         /// The caller has lost the resource without releasing it.
         public static let lost = Self(rawValue: "lost")
-        /// Work has failed that has no caller to throw to: a scheduled job, a participant's step, or a background
-        /// repair. The event's reason names the work.
+        /// Background work has failed, and there is no caller to receive the error. The work is a scheduled job, a
+        /// participant's step, or a background repair. The event's reason names the work.
         public static let failed = Self(rawValue: "failed")
         /// A schedule has skipped one or more of its due runs.
         public static let skipped = Self(rawValue: "skipped")
@@ -35,8 +35,8 @@ public struct RecipeEvent: Hashable, Sendable {
     public let recipe: String
     /// The recipe's path, as the caller wrote it.
     public let path: String
-    /// The time spent waiting for ``Kind/granted`` and ``Kind/gaveUp``, or the time spent holding the resource for
-    /// ``Kind/released`` and ``Kind/lost``.
+    /// For ``Kind/granted`` and ``Kind/gaveUp``, how long the caller waited. For ``Kind/released`` and ``Kind/lost``,
+    /// how long the caller held the resource.
     public let duration: Duration?
     /// The fencing token of the grant that the event refers to.
     public let token: UInt64?

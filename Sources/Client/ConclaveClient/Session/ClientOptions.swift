@@ -30,13 +30,14 @@ extension ZooKeeperClient {
         /// servers.
         ///
         /// Conclave's servers answer a ping or write only after the leader has learned of it, and they confirm this to
-        /// the client. An Apache follower informs its leader later, every half tick. Without the confirmation, a reply
-        /// therefore counts only once the server has answered another ping or write that was sent half a tick later.
-        /// This allowance is up to a third of the timeout plus half a tick. After the client has paused, it is as long
-        /// as the pause.
+        /// the client. An Apache follower informs its leader later, every half tick. Without the confirmation, the
+        /// client therefore accepts a reply as proof that its session is alive only after the server has also answered
+        /// a ping or write that was sent half a tick later. This allowance is up to a third of the timeout plus half a
+        /// tick. After the client has paused, it is as long as the pause.
         ///
-        /// Servers do not reveal their tick time. The client assumes half the session timeout, because servers grant at
-        /// least two ticks by default, but no more than 4 s, which is longer than the default tick of 3 s.
+        /// Servers do not reveal their tick time. The client assumes a tick of half the session timeout, because by
+        /// default servers grant a timeout of at least two ticks. It caps this estimate at 4 s, which is longer than
+        /// the default tick of 3 s.
         ///
         /// If you set a margin, every answered ping or write counts immediately. For Apache's servers, choose at least
         /// a third of the timeout plus half a tick.

@@ -67,6 +67,9 @@ extension ZooKeeperClient {
 
     /// Connects with TLS and waits for the session. This is ``connect(to:options:)`` with ``Options/tls`` set.
     ///
+    /// Use this method if you need a single session. For a service, prefer `withEnsembleClient`, and set `tls` in its
+    /// options.
+    ///
     /// - Throws: the usual connection errors, and `badArguments` if a file is unusable or OpenSSL is missing. If
     ///   handshakes fail, the `unreachable` error contains the reason for the last failure.
     public static func connect(

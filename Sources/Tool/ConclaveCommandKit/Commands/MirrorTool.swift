@@ -46,8 +46,8 @@ package enum MirrorTool: ToolCommand {
             the same INTO waits as a standby.
 
             With --auth or --tls-cert, only the mirror can write the copy, and clients that may read a source node can \
-            read its copy. Without these options, only world-readable nodes are copied. Environment variables for the \
-            source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
+            read its copy. Without these options, a node is copied only if its ACL grants all permissions to \
+            everybody. Environment variables for the source begin with CONCLAVE_FROM_, such as $CONCLAVE_FROM_AUTH.
             """,
         options: [from, once, adopt, compareEvery, maximumSize, status, maximumLag, ServiceClient.quiet]
             + sourceOptions.map(\.own) + ConnectionOptions.all,

@@ -9,6 +9,7 @@ A stage that has already passed on the same files is skipped, so an interrupted 
 """
 import argparse
 import fcntl
+import os
 import random
 import shutil
 import signal
@@ -21,6 +22,8 @@ from .runner import Runner
 from .stage import GROUPS, Stage, select
 
 SEED_LIMIT = 10**12
+#: Git sets these for its hooks. They would direct a stage's commands for a temporary repository at the working copy.
+GIT_HOOK_VARIABLES = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
 
 
 def parse(stages: Sequence[Stage]) -> argparse.Namespace:
@@ -40,6 +43,10 @@ def parse(stages: Sequence[Stage]) -> argparse.Namespace:
 
 
 def main(stages: Sequence[Stage], root: Path) -> int:
+    # A closed output ends the run without a traceback. The runner prints only while no command is running.
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    for name in GIT_HOOK_VARIABLES:
+        os.environ.pop(name, None)
     options = parse(stages)
     if options.list:
         for stage in select(stages, options.names or list(GROUPS)):

@@ -1,35 +1,64 @@
-"""Runs one shell command with a time limit, and leaves none of its processes behind."""
+"""Runs one shell command with a time limit, and leaves none of its processes behind.
+
+A forked supervisor starts the command and cleans up after it. The supervisor has a session of its own, so it survives
+repeated interrupts and a SIGKILL of the runner's process group. It shares the runner's lock, so no other run starts
+before the command's processes have ended.
+"""
 import contextlib
+import multiprocessing
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 #: How long the processes of a command get to stop their servers and remove their files.
 GRACE_SECONDS = 20
 
 
+class Process(NamedTuple):
+    pid: int
+    parent: int
+    session: int
+
+
 def run(command: str, root: Path, limit_seconds: float) -> int | None:
     """Returns the command's exit status, or None if its time is over."""
-    process = None
+    # The pipe carries no data. The supervisor stops the command when the runner closes its end or dies.
+    reader, writer = multiprocessing.Pipe(duplex=False)
+
+    def supervise() -> None:
+        os.setsid()
+        writer.close()
+        process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", command], cwd=root,
+                                   stdin=subprocess.DEVNULL, start_new_session=True)
+        while process.poll() is None and not reader.poll(0.05):
+            pass
+        end_session(process.pid)
+        status = process.wait()
+        sys.exit(status if status >= 0 else 128 - status)
+
+    supervisor = multiprocessing.get_context("fork").Process(target=supervise)
     try:
+        # The supervisor inherits these handlers, so an interrupt never raises an exception in it.
         with interrupts_deferred():
-            process = subprocess.Popen(["bash", "-euo", "pipefail", "-c", command], cwd=root,
-                                       stdin=subprocess.DEVNULL, start_new_session=True)
-        return process.wait(limit_seconds)
-    except subprocess.TimeoutExpired:
-        return None
+            supervisor.start()
+        supervisor.join(limit_seconds)
+        return supervisor.exitcode
     finally:
-        if process:
-            end_session(process.pid)
-            process.wait()
+        writer.close()
+        reader.close()
+        with interrupts_deferred():
+            if supervisor.is_alive():
+                supervisor.join()
 
 
 @contextlib.contextmanager
 def interrupts_deferred() -> Iterator[None]:
-    """Delays KeyboardInterrupt to the end of the block. Raised inside Popen, it would lose the id of a running command."""
+    """Delays KeyboardInterrupt to the end of the block."""
     kinds = [kind for kind in signal.Signals if signal.getsignal(kind) is signal.default_int_handler]
     received: list[int] = []
     for kind in kinds:
@@ -46,26 +75,36 @@ def interrupts_deferred() -> Iterator[None]:
 def end_session(session: int) -> None:
     """Ends the whole session, because SwiftPM gives the compiler and the tests process groups of their own."""
     deadline = time.monotonic() + GRACE_SECONDS
-    try:
-        send(signal.SIGTERM, session)
-        while members(session) and time.monotonic() < deadline:
-            time.sleep(0.1)
-    finally:
-        send(signal.SIGKILL, session)
+    # Checks start servers in other sessions. Only a living parent shows that such a session belongs to the command.
+    sessions = with_descendants({session})
+    send(signal.SIGTERM, {session})
+    while any(process.session == session for process in processes()) and time.monotonic() < deadline:
+        sessions = with_descendants(sessions)
+        time.sleep(0.1)
+    send(signal.SIGKILL, with_descendants(sessions))
 
 
-def send(kind: signal.Signals, session: int) -> None:
-    for process in members(session):
-        with contextlib.suppress(ProcessLookupError, PermissionError):
-            os.kill(process, kind)
+def with_descendants(sessions: set[int]) -> set[int]:
+    """Returns these sessions, and the sessions of all descendants of their members."""
+    table = processes()
+    members = {process.pid for process in table if process.session in sessions}
+    found = sessions | {process.session for process in table if process.parent in members}
+    return sessions if found == sessions else with_descendants(found)
 
 
-def members(session: int) -> list[int]:
-    """The processes of a session, without those that have ended and only wait for their parent."""
-    table = subprocess.run(["ps", "-A", "-o", "pid=", "-o", "stat="], capture_output=True, text=True, check=True).stdout
+def send(kind: signal.Signals, sessions: set[int]) -> None:
+    for process in processes():
+        if process.session in sessions:
+            with contextlib.suppress(ProcessLookupError, PermissionError):
+                os.kill(process.pid, kind)
+
+
+def processes() -> list[Process]:
+    """Returns all processes, without those that have ended and only wait for their parent."""
+    table = subprocess.check_output(["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "stat="], text=True)
     found = []
-    for process, state in map(str.split, table.splitlines()):
+    for pid, parent, state in map(str.split, table.splitlines()):
         with contextlib.suppress(ProcessLookupError, PermissionError):
-            if not state.startswith("Z") and os.getsid(int(process)) == session:
-                found.append(int(process))
+            if not state.startswith("Z"):
+                found.append(Process(int(pid), int(parent), os.getsid(int(pid))))
     return found

@@ -224,9 +224,11 @@ final class Gate: Sendable {
         }
     }
 
+    /// Blocks the reading thread. The limit outlasts any test, and frees the thread if a test has left the gate closed.
     func wait() {
+        let deadline = Date(timeIntervalSinceNow: 300)
         condition.withLock {
-            while !isOpen { condition.wait() }
+            while !isOpen, condition.wait(until: deadline) {}
         }
     }
 }

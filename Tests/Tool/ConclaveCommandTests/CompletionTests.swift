@@ -85,7 +85,7 @@ struct CompletionTests {
         ]
 
         /// What the script offers for each line, in alphabetical order.
-        func offers(_ lines: [[String]], tool: String, commands: [CommandSpecification]) throws -> [[String]] {
+        func offers(_ lines: [[String]], tool: String, commands: [CommandSpecification]) async throws -> [[String]] {
             let script = try #require(CompletionScript.text(for: name, tool: tool, commands: commands))
             let text = driver.replacing("TOOL", with: tool).replacing("SCRIPT", with: script)
             let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)")
@@ -95,17 +95,13 @@ struct CompletionTests {
             try text.write(to: file, atomically: true, encoding: .utf8)
             try lines.map { ([tool] + $0).joined(separator: "|") + "\n" }.joined()
                 .write(to: input, atomically: true, encoding: .utf8)
-            let (process, output) = (Process(), Pipe())
+            let process = Process()
             process.executableURL = program
             process.arguments = [file.path()]
             process.environment = ["PATH": "/usr/bin:/bin", "HOME": folder.path()]
             process.currentDirectoryURL = folder
             process.standardInput = try FileHandle(forReadingFrom: input)
-            process.standardOutput = output
-            try process.run()
-            let bytes = try output.fileHandleForReading.readToEnd() ?? Data()
-            process.waitUntilExit()
-            return String(decoding: bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
+            return try await process.runForOutput().split(separator: "\n", omittingEmptySubsequences: false)
                 .dropLast().map { Set($0.split(separator: "|").map(String.init)).sorted() }
         }
     }
@@ -113,7 +109,7 @@ struct CompletionTests {
     private let commands = Tool.commands.map { $0.specification }
 
     @Test("What fits is offered: commands, actions, options of the action, values", arguments: Shell.installed)
-    func offers(_ shell: Shell) throws {
+    func offers(_ shell: Shell) async throws {
         let expected: [(line: String, offers: [String])] = [
             ("lo", ["lock", "log"]), ("help com", ["commands", "completion"]), ("queue ta", ["take"]),
             ("queue --form pr", ["priority"]), ("queue take --form de", ["delay"]),
@@ -126,22 +122,22 @@ struct CompletionTests {
             ("log /etc/hosts", ["/etc/hosts"]),
         ]
         let lines = expected.map { $0.line.split(separator: " ", omittingEmptySubsequences: false).map(String.init) }
-        let found = try shell.offers(lines, tool: "conclave", commands: commands)
+        let found = try await shell.offers(lines, tool: "conclave", commands: commands)
         try #require(found.count == expected.count)
         for (found, expected) in zip(found, expected) { #expect(found == expected.offers, "\(expected.line)") }
     }
 
     @Test("Behind -- stands a command where one is run, and nowhere else", arguments: Shell.installed)
-    func commandsToRun(_ shell: Shell) throws {
+    func commandsToRun(_ shell: Shell) async throws {
         let lines = [
             ["lock", "/a", "--", "tru"], ["queue", "consume", "/q", "--", "tru"], ["queue", "put", "/q", "--", "tru"],
         ]
-        let found = try shell.offers(lines, tool: "conclave", commands: commands)
+        let found = try await shell.offers(lines, tool: "conclave", commands: commands)
         #expect(found.map { $0.contains("true") } == [true, true, false])
     }
 
     @Test("Whatever a table contains is text to the shell", arguments: Shell.installed)
-    func quoting(_ shell: Shell) throws {
+    func quoting(_ shell: Shell) async throws {
         let words = [
             "$(touch a)", "it's", "`touch b`", "$HOME", "back\\slash", "\"two\"", "*", "a;touch c", "(x)", "co:lon",
         ]
@@ -151,7 +147,7 @@ struct CompletionTests {
             CommandSpecification("first", summary: "it's $(touch f)", usage: "", options: [odd], offers: .words(words)),
             CommandSpecification("it's", summary: "\\", usage: ""),
         ]
-        let found = try shell.offers(
+        let found = try await shell.offers(
             [["first", "--odd", ""], ["first", ""], ["it"]], tool: "odd", commands: commands)
         #expect(found == [words.sorted(), words.sorted(), ["it's"]])
     }

@@ -35,9 +35,9 @@ struct ShopTests {
             } while try await !first.line(with: "ships \(id) by").hasSuffix("rail")
 
             let second = try WorkerProcess("Shop", arguments: [servers.connectString])
-            #expect(await first.terminate().status == 0)
+            #expect(try await first.terminate().status == 0)
             _ = try await second.line(with: "leads")
-            #expect(await second.terminate().status == 0)
+            #expect(try await second.terminate().status == 0)
             try await client.sync()
             #expect(try await orders.count() == 0)
             #expect(try await MasterElection(client, at: "/shop/billing").leader() == nil)

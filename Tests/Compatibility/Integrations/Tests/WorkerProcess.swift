@@ -27,12 +27,13 @@ final class WorkerProcess: Sendable {
     /// Asks it to end, and waits until it has.
     ///
     /// - Returns: its status, and everything that it has written.
-    func terminate() async -> (status: Int32, log: [String], metrics: [String]) {
+    func terminate() async throws -> (status: Int32, log: [String], metrics: [String]) {
         process.terminate()
         // The pipes end with the process.
         _ = await errors.next { _ in false }
         _ = await output.next { _ in false }
-        process.waitUntilExit()
+        for _ in 0..<6_000 where process.isRunning { try await Task.sleep(for: .milliseconds(10)) }
+        try #require(!process.isRunning, "the worker is still running a minute after it closed its output")
         return (process.terminationStatus, errors.all, output.all)
     }
 

@@ -33,7 +33,7 @@ struct WorkerTests {
             _ = try await worker.line(with: "did second")
 
             let start = ContinuousClock.now
-            let end = await worker.terminate()
+            let end = try await worker.terminate()
             #expect(end.status == 0)
             #expect(ContinuousClock.now - start < .seconds(5))
             try await client.sync()
@@ -52,11 +52,11 @@ struct WorkerTests {
             _ = try await master.line(with: "leads")
             let other = try start("b", beside: servers)
             _ = try await other.line(with: "waits for election")
-            #expect(await other.terminate().status == 0)
+            #expect(try await other.terminate().status == 0)
 
             await servers.quorum.killAll()
             _ = try await master.line(with: "lost the connection")
-            #expect(await master.terminate().status == 0)
+            #expect(try await master.terminate().status == 0)
         }
     }
 

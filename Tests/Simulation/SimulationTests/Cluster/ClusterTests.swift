@@ -69,13 +69,9 @@ import Testing
         let digest = "\(sweep.run(seed: 7).digest)"
         // Sets and dictionaries hash with another seed there.
         let process = Process()
-        let output = Pipe()
         process.executableURL = URL(filePath: BuiltProgram.simulate.path)
         process.arguments = ["--replay", "7", "--profile", "everything", "--lines", "0"]
-        process.standardOutput = output
-        try process.run()
-        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
+        let text = try await process.runForOutput()
         #expect(process.terminationStatus == 0)
         #expect(text.contains("trace \(digest)"))
     }

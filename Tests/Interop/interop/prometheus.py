@@ -89,8 +89,10 @@ class Prometheus:
     def expect_sound_rules(self):
         for rule in self.ask("rules")["groups"][0]["rules"]:
             expect_equal((rule["health"], rule.get("lastError")), ("ok", None), rule["name"])
-        failures = re.findall(r".*(?:Evaluating rule|Expanding alert template) failed.*", self.log.read_text())
-        expect_equal(failures, [], "the log")
+        metrics = self._get("/metrics")[1].decode()
+        for name in ("prometheus_rule_evaluation_failures_total", "prometheus_template_text_expansion_failures_total"):
+            values = set(re.findall(rf"^{name}\b.* (\S+)$", metrics, re.MULTILINE))
+            expect(values == {"0"}, f"{name} has the values {values}: {self.log.read_text()[-2000:]}")
 
     def _get(self, path):
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)) as connection:

@@ -50,7 +50,8 @@ package enum LockTool: ToolCommand {
               CONCLAVE_LOCK_PATH      PATH
               CONCLAVE_HELD           the locks that COMMAND runs under
 
-            Send the fencing token with every write, and have the receiver reject tokens lower than one it has seen. \
+            Record the fencing token in your database before the first read, and send it with every write. The \
+            database must reject tokens that are lower than the recorded one (see docs/Fencing.md). \
             CONCLAVE_HELD lets a nested 'conclave lock' on the same lock fail immediately instead of deadlocking.
 
             The lock is compatible with DistributedLock and Curator's InterProcessMutex. With --shared or --exclusive, \

@@ -8,7 +8,7 @@ package enum RecipeLimits {
     package static let largeItem = Limit(
         "item for which room is left", 65_536, .bytes,
         beyond: "The request that puts a larger item is padded by up to a kilobyte.",
-        reason: "An accepted item can always be claimed and moved, whatever the request size limit is.")
+        reason: "Padding ensures that an accepted item also fits into the larger requests that claim and move it.")
 
     package static let consumerIdentity = Limit(
         "identity of a queue's consumer", 256, .bytes,
@@ -43,7 +43,8 @@ package enum RecipeLimits {
     package static let putCredit = Limit(
         "items put before a queue with a limit is counted again", 16, .items,
         beyond: "The client counts the items again.",
-        reason: "A queue may exceed its limit by this many items for each further client that puts one by one.")
+        reason: "A queue may exceed its limit by this many items for each additional client that puts items one at a "
+            + "time.")
 
     package static let producers = Limit(
         "queues of which a client remembers room and numbers", 1_000, .nodes,
@@ -67,13 +68,14 @@ package enum RecipeLimits {
 
     package static let spread = Limit(
         "items over which takers spread", 512, .items,
-        beyond: "Takers collide more often, and then try another item.",
+        beyond: "Consumers collide more often, and then try another item.",
         reason: "An item may be overtaken by this many later items.")
 
     package static let marks = Limit(
         "marks kept by a client for its next puts and takes", 64, .nodes,
-        beyond: "A mark is deleted after its use.",
-        reason: "More than 64 at once are rare, and a mark costs one request to make.")
+        beyond: "Further markers are deleted after use.",
+        reason: "A marker records whether a call succeeded, and costs one request to create. More than 64 concurrent "
+            + "calls are rare.")
 
     // MARK: Locks and semaphores
 
@@ -144,12 +146,12 @@ package enum RecipeLimits {
     package static let cachedNodes = Limit(
         "nodes in a cache", 1_000_000, .nodes, setting: "CacheLimits.nodes",
         beyond: "The cache ends with QuotaExceeded.",
-        reason: "Half a gigabyte of memory besides the data.")
+        reason: "This many nodes use half a gigabyte of memory, not counting their data.")
 
     package static let cachedBytes = Limit(
         "bytes in a cache", 1_073_741_824, .bytes, setting: "CacheLimits.bytes",
         beyond: "The cache ends with QuotaExceeded.",
-        reason: "Paths and data together.")
+        reason: "Both paths and data count towards the limit.")
 
     package static let cachedAtOnce = Limit(
         "nodes that a cache reads at once", 32, .nodes,
@@ -158,7 +160,7 @@ package enum RecipeLimits {
 
     package static let brokenRounds = Limit(
         "broken rounds that a barrier remembers", 16, .times,
-        beyond: "A member of an older broken round that wakes this late sees it as opened.",
+        beyond: "A member that resumes after its broken round was forgotten sees that round as opened.",
         reason: "They are stored in one short node.")
 
     package static let checkedMembers = Limit(

@@ -12,7 +12,7 @@ extension Limits {
     package static let clientUnreadEvents = Limit(
         "unread events of a persistent watch", 67_108_864, .bytes, setting: "maximumUnreadEventBytes",
         beyond: "The watch ends with `throttled`, after the events that came before.",
-        reason: "Room for half a million events: each counts its path and 96 bytes.")
+        reason: "Room for half a million events: each counts as the length of its path plus 96 bytes.")
 
     package static let clientRequests = Limit(
         "calls that wait together", 100_000, .requests, setting: "maximumPendingRequests",

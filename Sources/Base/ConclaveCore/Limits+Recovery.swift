@@ -11,7 +11,7 @@ extension Limits {
 
     package static let damagedStretches = Limit(
         "corrupt ranges in one log", 100, .items, beyond: needsLeader,
-        reason: "More are a sign of a disk that has to be replaced.")
+        reason: "More corruption means that the disk must be replaced.")
 
     package static let repairedBytes = Limit(
         "corrupt ranges of all logs together", 16 << 20, .bytes, beyond: needsLeader,
@@ -23,7 +23,8 @@ extension Limits {
 
     package static let epochHistory = Limit(
         "epochs whose beginning a server remembers", 64, .items,
-        beyond: "Copies that diverged before these epochs cannot be told apart.", reason: "They travel in one packet.")
+        beyond: "Copies that diverged before these epochs cannot be told apart.",
+        reason: "The list of epochs is sent in one packet.")
 
     package static let backupCatalog = Limit(
         "catalog of a backup", 64 << 20, .bytes, beyond: "The backup cannot be opened. `--keep` removes old parts.",

@@ -68,7 +68,7 @@ package enum Limits {
     package static let watchBytesPerConnection = Limit(
         "watches of a connection", 268_435_456, .bytes, setting: "conclave.maxWatchBytesPerConnection",
         beyond: "The server refuses the request that sets the watch with SystemError.",
-        reason: "Room for a million watches: each counts its path and 200 bytes.")
+        reason: "Room for a million watches: each counts as the length of its path plus 200 bytes.")
 
     package static let watchBytes = Limit(
         "watches of all connections", 2_147_483_648, .bytes, setting: "conclave.maxWatchBytes",
@@ -95,7 +95,7 @@ package enum Limits {
     package static let sessions = Limit(
         "sessions", 4_000_000, .sessions, setting: "conclave.maxSessions",
         beyond: "The server closes the connection that asks for one more, and warns.",
-        reason: "A gigabyte of memory.")
+        reason: "This many sessions use a gigabyte of memory.")
 
     // MARK: Between servers
 

@@ -1,6 +1,6 @@
 """Makes each call of a lock or an election beside Curator, kazoo and earlier releases.
 
-After the call, every contender must still get its turn, one at a time. docs/Interoperability.md has the table.
+After the call, every contender must still get its turn, one at a time. docs/CornerCases.md has the table.
 """
 
 import itertools

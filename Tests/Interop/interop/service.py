@@ -158,7 +158,7 @@ def check_full_server():
             for _ in range(count):
                 held.enter_context(socket.create_connection(("127.0.0.1", port), timeout=60))
         crowd(service.port, 256)
-        service.logged("file descriptors the last are kept")
+        service.logged("reserved for storage and other servers")
         for idle in (0, 60):
             crowd(service.admin, idle)
             crowd(metrics, idle)

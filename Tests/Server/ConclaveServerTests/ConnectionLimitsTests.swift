@@ -11,7 +11,7 @@ struct ConnectionLimitsTests {
     func perAddress() {
         var limits = ConnectionLimits()
         let verdicts = ["a", "a", "b", "a"].map { limits.accept(from: $0, open: 0, (2, 0), now: now) }
-        let line = "refused 1 connection, the last from a, which has reached maxClientCnxns=2"
+        let line = "refused 1 connection, most recently from a, because that address has reached maxClientCnxns=2"
         #expect(verdicts == [.admitted, .admitted, .admitted, .refused(line: line)])
         limits.closed(from: "a")
         #expect(limits.accept(from: "a", open: 0, (2, 0), now: now) == .admitted)
@@ -24,7 +24,7 @@ struct ConnectionLimitsTests {
         #expect(limits.accept(from: "a", open: 5, (0, 5), now: now) != .admitted)
         #expect(limits.accept(from: "a", open: 5, (0, 5), now: now) == .refused(line: nil))
         let later = limits.accept(from: "b", open: 5, (0, 5), now: now.advanced(byMilliseconds: 10_000))
-        let line = "refused 2 connections, the last from b, because the server has reached maxCnxns=5"
+        let line = "refused 2 connections, most recently from b, because the server has reached maxCnxns=5"
         #expect(later == .refused(line: line))
     }
 

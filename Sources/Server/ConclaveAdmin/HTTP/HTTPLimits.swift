@@ -11,7 +11,7 @@ package enum HTTPLimits {
         reason: "Idle browsers must not block health probes.")
 
     static let idleTime = Limit(
-        "idle time of an HTTP connection", 30, .seconds, setting: "admin.idleTimeout",
+        "wait for a request, or for an answer to be read", 30, .seconds, setting: "admin.idleTimeout",
         beyond: "The server closes the connection.", reason: "Apache's default.")
 
     static let listed = Limit(
@@ -36,7 +36,7 @@ package enum HTTPLimits {
         reason: "Each uses one of the server's file descriptors.")
 
     package static let fileAnswerTime = Limit(
-        "time that a backup waits for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
+        "wait of a backup for the admin port", 30, .seconds, beyond: "`conclave backup` tries again.",
         reason: "An unresponsive connection must not stall a backup unnoticed.")
 
     static let data = Limit(

@@ -23,14 +23,14 @@ struct ConnectionLimits {
         let (perAddress, total) = limits
         let reached: String
         if perAddress > 0, counts[address, default: 0] >= perAddress {
-            reached = "which has reached maxClientCnxns=\(perAddress)"
+            reached = "because that address has reached maxClientCnxns=\(perAddress)"
         } else if total > 0, open >= total {
             reached = "because the server has reached maxCnxns=\(total)"
         } else {
             counts[address, default: 0] += 1
             return .admitted
         }
-        return .refused(line: refused(1, now: now).map { "\($0), the last from \(address), \(reached)" })
+        return .refused(line: refused(1, now: now).map { "\($0), most recently from \(address), \(reached)" })
     }
 
     mutating func closed(from address: String) {

@@ -107,7 +107,8 @@ extension ServerDriver {
         let limit = ProcessStatistics.descriptorLimits()?.soft ?? 0
         note(
             .warning,
-            "\(refused): \(errno); of \(limit) file descriptors the last are kept for storage and servers",
+            "\(refused): \(errno); the process is near its limit of \(limit) file descriptors, and the rest are "
+                + "reserved for storage and other servers",
             .clientsRefused)
     }
 }

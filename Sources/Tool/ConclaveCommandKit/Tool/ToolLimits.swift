@@ -3,7 +3,7 @@ import ConclaveCore
 /// The limits of the command-line tool, which also appear in docs/Limits.md.
 enum ToolLimits {
     static let input = Limit(
-        "value or line read from standard input", 268_435_456, .bytes,
+        "standard input that is read whole, or one line of it", 268_435_456, .bytes,
         beyond: "The command fails without sending that input.",
         reason: "It is kept in memory until it is known to be complete.")
 

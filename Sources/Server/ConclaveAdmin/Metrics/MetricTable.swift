@@ -90,7 +90,7 @@ struct MetricTable {
                 metrics.append(metric.labelled("directory", label, key: "conclave_\(label)_\(name)_bytes"))
             }
         }
-        add("directory", "Length of the files in version-2 of dataDir or dataLogDir, which may be one folder.") {
+        add("directory", "Length of all files in dataDir/version-2 or dataLogDir/version-2. The two may be the same.") {
             $0.bytes
         }
         add("disk_free", "Available space on the directory's file system.") { $0.space?.freeBytes }

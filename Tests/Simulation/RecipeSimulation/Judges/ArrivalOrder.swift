@@ -6,7 +6,7 @@ import Recipes
 ///
 /// Source: `Safety.md`, S1: the lowest contender holds; the fair lock's promise of first come, first served.
 struct ArrivalOrder: RecipeJudge {
-    static let name = "S1: who holds is the first"
+    static let name = "S1: the holder is first in the queue"
 
     static func check(_ run: RecipeCase) -> String? {
         for place in run.scenario.places {

@@ -6,7 +6,7 @@ import ConclaveCore
 /// own session does it end with its release. Source:
 /// `Safety.md`, S1 and, for readers and writers, the recipe for shared locks in ZooKeeper's documentation.
 struct MutualExclusion: RecipeJudge {
-    static let name = "S1: at no zxid do two hold that exclude each other"
+    static let name = "S1: conflicting holders never overlap"
 
     static func check(_ run: RecipeCase) -> String? {
         for place in run.scenario.places {

@@ -2,7 +2,7 @@
 ///
 /// Source: `Safety.md`, S6; CURATOR-498 and 696 show what happens without.
 struct Ownership: RecipeJudge {
-    static let name = "S6: who holds owns the node"
+    static let name = "S6: the holder owns its node"
 
     static func check(_ run: RecipeCase) -> String? {
         for hold in run.holds {

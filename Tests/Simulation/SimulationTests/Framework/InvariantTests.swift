@@ -154,7 +154,7 @@ import Testing
         #expect(court.broken == nil)
         court.judge.ended(server: 1)
         court.say(1, .recovered(through: zxid(1, 1)))
-        #expect(court.broken?.rule == "what is durable stays, what is committed is not cut")
+        #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
     @Test("Cutting what is committed is found, cutting what is not is right")
@@ -164,7 +164,7 @@ import Testing
         court.say(1, .truncated(to: zxid(1, 2)))
         #expect(court.broken == nil)
         court.say(1, .truncated(to: zxid(1, 1)))
-        #expect(court.broken?.rule == "what is durable stays, what is committed is not cut")
+        #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
     @Test("A snapshot stands for its leader's history; one that nobody has is found")
@@ -175,7 +175,7 @@ import Testing
         court.log(entry(1, 3), on: 2)
         #expect(court.broken == nil)
         court.say(1, .installed(through: zxid(1, 7)))
-        #expect(court.broken?.rule == "what is durable stays, what is committed is not cut")
+        #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
     @Test("A snapshot at the beginning of an epoch stands for what came before it")

@@ -5,7 +5,7 @@
 ///
 /// Source: "CommittedLogMonotonicity" of the ZAB specifications; broken by ZOOKEEPER-1156, 1489, 3642.
 struct NothingForgotten: Invariant {
-    static let name = "what is durable stays, what is committed is not cut"
+    static let name = "durable and committed data is never lost"
 
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> String? {
         let before = step.before.durable

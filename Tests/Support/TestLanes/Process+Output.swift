@@ -1,5 +1,6 @@
 import ConclaveLibC
 import Foundation
+import Testing
 
 extension Process {
     /// Runs the process to its end, and returns its standard output.

@@ -1,6 +1,6 @@
 import ConclaveLibC
 import Foundation
-import Testing
+internal import Testing
 
 extension Process {
     /// Runs the process to its end, and returns its standard output.

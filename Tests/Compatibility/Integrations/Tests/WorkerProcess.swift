@@ -7,6 +7,7 @@ final class WorkerProcess: Sendable {
     private let process = Process()
     private let errors = Lines()
     private let output = Lines()
+    private let exit = AsyncStream<Void>.makeStream()
 
     init(_ program: String = "Worker", arguments: [String] = [], environment: [String: String] = [:]) throws {
         let folder = try #require(Bundle.main.executableURL).deletingLastPathComponent()
@@ -15,6 +16,7 @@ final class WorkerProcess: Sendable {
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
         process.standardError = errors.pipe
         process.standardOutput = output.pipe
+        process.terminationHandler = { [exit] _ in exit.continuation.finish() }
         try process.run()
     }
 
@@ -32,8 +34,9 @@ final class WorkerProcess: Sendable {
         // The pipes end with the process.
         _ = await errors.next { _ in false }
         _ = await output.next { _ in false }
-        for _ in 0..<6_000 where process.isRunning { try await Task.sleep(for: .milliseconds(10)) }
-        try #require(!process.isRunning, "the worker is still running a minute after it closed its output")
+        // The test's time limit cancels this wait.
+        for await _ in exit.stream {}
+        try Task.checkCancellation()
         return (process.terminationStatus, errors.all, output.all)
     }
 

@@ -66,8 +66,8 @@ STAGES = [
         "cd Sources/Server/CConclaveConsole/Page; ../../../../.ci/linter biome lint --error-on-warnings",
         "python3 -B .ci/test_stage_runner.py",
     ]),
-    Stage("pages", "quick", "the links, tables, questions, messages and figures of the documents", [
-        ".ci/manual links tables questions messages figures selftest",
+    Stage("pages", "quick", "the links, tables, questions, messages, figures and lengths of the documents", [
+        ".ci/manual links tables questions messages figures lengths selftest",
     ]),
     Stage("format", "quick", "the formatting of all Swift files", [
         "swift format lint -s -r -p --configuration .swift-format Sources Recipes Benchmarks Tests Package.swift",
@@ -115,6 +115,7 @@ STAGES = [
 
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
         "sync; Benchmarks/stopped-leader",
+        "Benchmarks/stopped-leader --kill -n 2",
     ], needs=["release"]),
     Stage("embedded", "deep", "replicas that embed their ensemble fail over safely, and the page's procedures work", [
         "command -v ip || { apt-get -qq update && apt-get -qq install --no-install-recommends iproute2; }",
@@ -172,6 +173,8 @@ STAGES = [
         for options, seeds in SWEEPS.items()
     ], needs=["release"]),
     Stage("interop-slow", "deep", "the checks with real processes that take longest, and those beside earlier releases", [
+        # In a shallow clone, the checks beside earlier releases would be skipped and the stage would pass.
+        "git cat-file -e 272c13c || { echo 'This stage needs the history: run git fetch --unshallow.'; exit 1; }",
         f"{INTEROP} Tests/Interop/run --jobs 2 --part slow",
     ], needs=["build", "release"], limit_minutes=45),
 ]

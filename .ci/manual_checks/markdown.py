@@ -12,6 +12,8 @@ LINK = re.compile(r"(!?)\[([^\[\]]*)\]\(([^)\s]+)\)")
 TARGET = re.compile(r'\]\(<?([^)\s>]+)|^ {0,3}\[[^\]^]+\]: +(\S+)|\b(?:href|src)="([^"]+)"')
 DOCC_ONLY = re.compile(r"[<(]doc:|^\s*@[A-Z]\w+.*[{)]$")
 SYMBOL_LINK = re.compile(r"``[A-Z][^`\s]*``")
+# A git host takes a word in angle brackets for an HTML tag, and hides it.
+HIDDEN_WORD = re.compile(r"(?<!\\)<(?!br>)[A-Za-z][\w -]*>")
 SCHEME = re.compile(r"[a-z][a-z0-9+.-]*:")
 
 
@@ -70,13 +72,15 @@ def link_fault(root: Path, page: Path, target: str) -> str | None:
 
 
 def check_links(root: Path) -> list[str]:
-    """Every relative link leads to a file, and to a heading if it names one. No page has markup that only DocC reads."""
+    """Every relative link leads to a file, and to a heading if it names one. No page has markup that a git host hides."""
     complaints = []
     for page in files(root):
         for number, line in enumerate(prose(page), 1):
             place, text = f"{page.relative_to(root)}:{number}", CODE.sub("code", line)
             if DOCC_ONLY.search(text) or (page.is_relative_to(root / "docs") and SYMBOL_LINK.search(line)):
                 complaints.append(f"{place}: DocC markup, which a git host does not show")
+            if hidden := HIDDEN_WORD.search(text):
+                complaints.append(f"{place}: a git host hides {hidden[0]}; put it in backticks")
             for match in TARGET.finditer(text):
                 target = match[1] or match[2] or match[3]
                 if not SCHEME.match(target) and (fault := link_fault(root, page, target)):

@@ -3,7 +3,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from . import markdown, questions, quotations
+from . import lengths, markdown, questions, quotations
 
 Check = Callable[[Path], list[str]]
 
@@ -16,6 +16,9 @@ SOUND = {
     "docs/C.md": "# C\n\nsplit brain, split brain\n",
     "docs/D.md": "# D\n\n`MultiLock.acquire()`, `Gate`, `LeaderLatch`, `SIGTERM`, `Some/Path`\n\n"
                  "| Curator | Conclave |\n|---|---|\n| `TheirGate` | `Gate` |\n",
+    "docs/ExclusiveLock.md": "# Lock\n",
+    "docs/GettingStarted.md": "# Guide\n",
+    "docs/Glossary.md": "| Term |\n|---|\n" + 40 * "| a |\n",
     "docs/Performance.md": "# Performance\n\n13.4\u00a0ms\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
     "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
@@ -37,6 +40,9 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "[a]: Z.md", "no such file"),
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "<doc:A>", "DocC markup"),
     (markdown.check_links, "docs/B.md", "# B", "``Group``", "DocC markup"),
+    (markdown.check_links, "docs/B.md", "# B", "vector<ACL>", "hides <ACL>"),
+    (lengths.check, "docs/ExclusiveLock.md", "Lock", 600 * "word ", "601 words"),
+    (lengths.check, "docs/Glossary.md", "|---|", "|---|\n| b |", "41 entries"),
     (markdown.check_tables, "README.md", "a \\| b", "`a | b`", "3 cells under 2"),
     (markdown.check_tables, "README.md", "| Is |", "| Is | Was |", "2 cells under 3"),
     (markdown.check_tables, "README.md", "|---|---|\n", "|---|---|\n\n", "outside a table"),

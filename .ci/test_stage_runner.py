@@ -101,6 +101,10 @@ class StageRunnerTests(unittest.TestCase):
         self.assertNotEqual(status, 0)
         self.assertEqual(ran, ["lint"])
 
+    def test_a_command_that_keeps_starting_children_leaves_no_process(self):
+        command = "trap '' TERM; kill $RUNNER; for _ in {1..1000}; do sleep 60 & sleep 0.005; done"
+        self.assertEqual(self.run_stages(DO_lint=command), (130, ["lint"]))
+
     def test_an_interrupt_ends_servers_in_sessions_of_their_own(self):
         server = 'import os, time; os.setsid(); os.kill(int(os.getenv("RUNNER")), 15); time.sleep(60)'
         self.assertEqual(self.run_stages(DO_lint=f"python3 -c '{server}' & wait"), (130, ["lint"]))

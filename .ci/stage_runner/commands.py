@@ -17,6 +17,8 @@ from typing import NamedTuple
 
 #: How long the processes of a command get to stop their servers and remove their files.
 GRACE_SECONDS = 20
+#: How long SIGKILL is repeated. A process of another user, or one that is stuck in the kernel, can outlast it.
+KILL_SECONDS = 10
 
 
 class Process(NamedTuple):
@@ -42,29 +44,27 @@ def run(command: str, root: Path, limit_seconds: float) -> int | None:
         sys.exit(status if status >= 0 else 128 - status)
 
     supervisor = multiprocessing.get_context("fork").Process(target=supervise)
-    try:
-        # The supervisor inherits these handlers, so an interrupt never raises an exception in it.
-        with interrupts_deferred():
+    deadline = time.monotonic() + limit_seconds
+    # The supervisor inherits these handlers, so an interrupt never raises an exception in it.
+    with interrupts_deferred() as interrupts:
+        with reader, writer:
             supervisor.start()
-        supervisor.join(limit_seconds)
-        return supervisor.exitcode
-    finally:
-        writer.close()
-        reader.close()
-        with interrupts_deferred():
-            if supervisor.is_alive():
-                supervisor.join()
+            while supervisor.is_alive() and not interrupts and time.monotonic() < deadline:
+                supervisor.join(0.05)
+            status = supervisor.exitcode
+        supervisor.join()
+    return status
 
 
 @contextlib.contextmanager
-def interrupts_deferred() -> Iterator[None]:
-    """Delays KeyboardInterrupt to the end of the block."""
+def interrupts_deferred() -> Iterator[list[int]]:
+    """Delays KeyboardInterrupt to the end of the block, and yields the list of signals that have arrived."""
     kinds = [kind for kind in signal.Signals if signal.getsignal(kind) is signal.default_int_handler]
     received: list[int] = []
     for kind in kinds:
         signal.signal(kind, lambda number, _: received.append(number))
     try:
-        yield
+        yield received
     finally:
         for kind in kinds:
             signal.signal(kind, signal.default_int_handler)
@@ -81,7 +81,11 @@ def end_session(session: int) -> None:
     while any(process.session == session for process in processes()) and time.monotonic() < deadline:
         sessions = with_descendants(sessions)
         time.sleep(0.1)
-    send(signal.SIGKILL, with_descendants(sessions))
+    # A process can start a child between the listing and the signal, so one round is not enough.
+    deadline = time.monotonic() + KILL_SECONDS
+    while any(process.session in sessions for process in processes()) and time.monotonic() < deadline:
+        sessions = with_descendants(sessions)
+        send(signal.SIGKILL, sessions)
 
 
 def with_descendants(sessions: set[int]) -> set[int]:

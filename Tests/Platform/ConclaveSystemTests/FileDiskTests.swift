@@ -1,7 +1,8 @@
 import ConclaveCore
-import ConclaveSystem
 import Foundation
 import Testing
+
+@testable import ConclaveSystem
 
 /// A folder of its own, removed in the end.
 final class TemporaryDirectory {
@@ -126,6 +127,17 @@ final class TemporaryDirectory {
         #expect(try disk.list(directory.path) == [])
         let path = directory.path + "/missing"
         #expect(reason { try FileDisk().hasRoom(for: 1, in: path) } == .notFound)
+    }
+
+    @Test("The free space includes the reserved blocks for root only, and is unknown if the file system has no size")
+    func reportedSpace() {
+        var status = statvfs()
+        status.f_frsize = 512
+        for isRoot in [false, true] { #expect(FileDisk.space(from: status, forRoot: isRoot)?.freeBytes == nil) }
+        (status.f_blocks, status.f_bfree, status.f_bavail) = (8, 2, 0)
+        let spaces = [false, true].map { FileDisk.space(from: status, forRoot: $0) }
+        #expect(spaces.map { $0?.freeBytes } == [0, 1024])
+        #expect(spaces.map { $0?.totalBytes } == [4096, 4096])
     }
 
     @Test("A descriptor is among the last ones when none or few have a higher number")

@@ -28,9 +28,7 @@ extension FileDisk {
     /// Returns the error that writing a file in a directory would give, judging only by its permissions and free space.
     package func obstacleToWriting(in directory: String) -> Errno? {
         guard access(directory, W_OK) == 0 else { return .current }
-        var status = statvfs()
-        guard statvfs(directory, &status) == 0, status.f_blocks > 0 else { return nil }
-        return (geteuid() == 0 ? status.f_bfree : status.f_bavail) == 0 ? .noSpace : nil
+        return space(in: directory)?.freeBytes == 0 ? .noSpace : nil
     }
 }
 

@@ -4,15 +4,24 @@ import ConclaveLibC
 
 /// Queries about free disk space.
 extension FileDisk {
-    /// Returns the free and total space of a directory's file system, or `nil` if statvfs(3) fails.
-    package func space(in directory: String) -> (freeBytes: Int64, totalBytes: Int64)? {
+    /// Returns the size of a directory's file system and the space that this process can still use there, or `nil` if
+    /// they are unknown. Every decision about free space rests on this function.
+    package func space(in directory: String) -> DiskSpace? {
         var status = statvfs()
         guard statvfs(directory, &status) == 0 else { return nil }
+        return Self.space(from: status, forRoot: geteuid() == 0)
+    }
+
+    /// Interprets the answer of statvfs(3). Root can also use the blocks that are reserved for it.
+    static func space(from status: statvfs, forRoot isRoot: Bool) -> DiskSpace? {
         let bytes = { (blocks: Int64) -> Int64 in
             let (product, isHuge) = blocks.multipliedReportingOverflow(by: Int64(clamping: status.f_frsize))
             return isHuge ? .max : product
         }
-        return (bytes(Int64(clamping: status.f_bavail)), bytes(Int64(clamping: status.f_blocks)))
+        let totalBytes = bytes(Int64(clamping: status.f_blocks))
+        // ramfs, a tmpfs without a limit and many FUSE file systems report zeros, although they have room.
+        guard totalBytes > 0 else { return nil }
+        return (bytes(Int64(clamping: isRoot ? status.f_bfree : status.f_bavail)), totalBytes)
     }
 
     /// Whether a directory has room for `bytes` more bytes.

@@ -1,4 +1,7 @@
-"""Configuration files with odd lines: what Apache's server takes, Conclave's must take too."""
+"""Configuration files with odd lines: what Apache's server takes, Conclave's must take too.
+
+The exception is a line that asks for protection and has no effect, which ProtectionTests covers.
+"""
 
 import queue
 
@@ -37,7 +40,8 @@ cnxTimeout=x
 DigestAuthenticationProvider.superDigest=
 DigestAuthenticationProvider.superDigest=nobody
 enforce.auth.enabled=false | enforce.auth.schemes=digest
-enforce.auth.enabled=yes
+enforce.auth.enabled=no
+enforce.auth.enable=false
 sslQuorum=true
 portUnification=true
 oraclePath=/nowhere

@@ -22,7 +22,8 @@ struct JavaOptionsTests {
 
     @Test("They take effect in the order of Apache's scripts")
     func effect() throws {
-        let login = try folder.write("login", #"Server { M required user_b="${word}"; };"#)
+        // Loading does not read the login file.
+        let login = "/login"
         let (configuration, warnings) = try load(
             "", "-Xmx1g -Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.superUser=a -Djute.maxbuffer=2000000",
             "'-Djava.security.auth.login.config==\(login)' -Dzookeeper.superUser=b -Dword=x")
@@ -46,8 +47,7 @@ struct JavaOptionsTests {
             ("", "-Dzookeeper.log.dir=/l", "SERVER_JVMFLAGS: unknown key zookeeper.log.dir"),
             ("", "-Dzookeeper.skipACL=yes", "skipACL works only in the file"),
             ("", "-Djavax.net.ssl.trustStorePassword=hush", "there is no Java"),
-            ("enforce.auth.enabled=yes", "", "without it clients get in without authentication"),
-            ("enforce.auth.enable=true", "", "without it clients get in without authentication; did you mean"),
+            ("enforce.auth.enable=false", "", "did you mean enforce.auth.enabled?"),
             ("ssl.crl=true", "", "ssl.crl has no effect"),
         ])
     func named(line: String, options: String, text: String) throws {

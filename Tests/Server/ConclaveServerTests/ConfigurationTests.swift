@@ -30,6 +30,17 @@ struct ConfigurationTests {
         #expect(configuration.snapshotsInProportion == isInProportion && configuration.purgesAfterSnapshots == purges)
     }
 
+    @Test(
+        "A purge interval takes Apache's units in either case, and milliseconds never round down to never",
+        arguments: [
+            ("2", 7200), ("2d", 172_800), ("2D", 172_800), ("2H", 7200), ("30m", 1800), ("30M", 1800), ("+5S", 5),
+            ("500ms", 1), ("2000MS", 2), ("2001ms", 3), ("0ms", 0), ("-5ms", 0),
+            ("2147483647d", 2_147_483_647 * 86_400),
+        ] as [(String, Int)])
+    func purgeInterval(value: String, seconds: Int) throws {
+        #expect(try parse(base + "autopurge.purgeInterval=" + value).configuration.purgeIntervalSeconds == seconds)
+    }
+
     // MARK: Syntax
 
     @Test("Keys end at a colon, an equals sign or a blank, whichever comes first")
@@ -199,7 +210,7 @@ struct ConfigurationTests {
             ("tickTime=0", "from 1"), ("tickTime=abc", "whole number"), ("tickTime=99999999999", "whole number"),
             ("clientPort=65536", "from 0 to 65535"),
             ("conclave.maxWatchBytes=10", "1024"), ("conclave.checkReadOnExistsAndEvents=yes", "true or false"),
-            ("autopurge.purgeInterval=1w", "d, h, m or s"),
+            ("autopurge.purgeInterval=1w", "d, h, m, s or ms"), ("autopurge.purgeInterval=ms", "d, h, m, s or ms"),
             ("DigestAuthenticationProvider.digestAlg=MD5", "SHA-512"),
             ("electionAlg=0", "must be 3"), ("enforce.auth.enabled=TRUE", "enforce"),
             ("sessionRequireClientSASLAuth=true", "SASL"),

@@ -10,7 +10,9 @@ extension ConfigurationKey {
     fileprivate static let admin: [ConfigurationKey] = [
         .property(
             "admin.enableServer", .special(.http(.enable)), "`true` if another `admin.` key is set",
-            "open the admin port. Apache's default is `true`; see [Console and admin port](AdminPort.md)"),
+            "open the admin port. Apache's default is `true`; see [Console and admin port](AdminPort.md)"
+        )
+        .protects(.off, otherwise: "the admin port may be open"),
         .property(
             "admin.serverAddress", .optionalText(\.http.adminAddress), "`127.0.0.1`",
             "the address on which the port listens. Apache's default is `0.0.0.0`"),
@@ -23,16 +25,25 @@ extension ConfigurationKey {
         .property("admin.commandURL", .special(.http(.commandPath)), "`/commands`", "the path of the commands"),
         .property(
             "admin.portUnification", .flag(\.http.unifiesPort), "`false`",
-            "accept HTTPS too, with the stores of `ssl.quorum`"),
-        .property("admin.forceHttps", .flag(\.http.forcesTLS), "`false`", "accept only HTTPS"),
+            "accept HTTPS too, with the stores of `ssl.quorum`"
+        )
+        .protects(.on, otherwise: "the admin port does not accept HTTPS"),
+        .property("admin.forceHttps", .flag(\.http.forcesTLS), "`false`", "accept only HTTPS")
+            .protects(.on, otherwise: "the admin port takes plain HTTP"),
         .property(
             "admin.needClientAuth", .flag(\.http.needsCertificate), "`false`",
-            "accept only HTTPS with a client certificate"),
+            "accept only HTTPS with a client certificate"
+        )
+        .protects(.on, otherwise: "the admin port needs no certificate"),
         .property(
             "admin.snapshot.enabled", .flag(\.http.allowsSnapshot), "`true`",
-            "the super user may fetch snapshots and take backups"),
+            "the super user may fetch snapshots and take backups"
+        )
+        .protects(.off, otherwise: "the admin port hands out snapshots"),
         .property(
-            "admin.restore.enabled", .flag(\.http.allowsRestore), "`true`", "the super user may restore a snapshot"),
+            "admin.restore.enabled", .flag(\.http.allowsRestore), "`true`", "the super user may restore a snapshot"
+        )
+        .protects(.off, otherwise: "the admin port restores snapshots"),
         .property(
             "admin.rateLimiterIntervalInMS", .limit(\.http.backupPauseMilliseconds, unit: "milliseconds"), "300000 ms",
             "the minimum time between two snapshots, and between two restores"),
@@ -41,7 +52,9 @@ extension ConfigurationKey {
     private static let console: [ConfigurationKey] = [
         .file(
             "conclave.console", .special(.http(.console)), "`write`",
-            "`write`: a signed-in user may change what the ACLs allow; `read`: read-only; `off`: no console"),
+            "`write`: a signed-in user may change what the ACLs allow; `read`: read-only; `off`: no console"
+        )
+        .protects(.anyValue(except: ["write"]), otherwise: "the console can change nodes"),
         .file(
             "conclave.consoleFrom", .special(.http(.consoleFrom)), "`loopback`",
             "`any` shows the console to other machines too"),
@@ -100,12 +113,12 @@ extension ConfigurationParser {
     }
 
     mutating func finishHTTP() {
-        let isNamed = ConfigurationKey.admin.contains { line(of: $0.name) > 0 }
+        let isNamed = ConfigurationKey.admin.contains { isSet($0.name) }
         configuration.http.isNamed = isNamed
         let key = "metricsProvider.httpPort"
-        if line(of: key) > 0, !configuration.http.exportsMetrics {
+        if isSet(key), !configuration.http.exportsMetrics {
             let needed = "metricsProvider.className=\(ConfigurationKey.prometheusProvider)"
-            reader.warn(line(of: key), "\(key) has no effect: it applies only with \(needed)")
+            reader.warn(origin(of: key), "\(key) has no effect: it applies only with \(needed)")
         }
     }
 }

@@ -7,19 +7,29 @@ extension ConfigurationKey {
         ("SASL", logins + quorumLogins), ("Enforced authentication and audit log", demands),
     ]
 
+    private static let withoutLogin = "clients get in without authentication"
+    private static let withoutPeerLogin = "servers get in without a login"
+    private static let anyText = Protection.Request.anyValue(except: [""])
+
     private static let clientTLS: [ConfigurationKey] = [
         .file(
             "secureClientPort", .special(.security(.port)), "none",
-            "the port for clients with TLS. With it, `clientPort` may be left out; see [TLS and certificates](TLS.md)"),
+            "the port for clients with TLS. With it, `clientPort` may be left out; see [TLS and certificates](TLS.md)"
+        )
+        .protects(anyText, otherwise: "clients have no port with TLS"),
         .file(
             "secureClientPortAddress", .special(.security(.address)), "`clientPortAddress`",
             "the address on which the port listens. Apache's default is `0.0.0.0`"),
         .property(
             "client.portUnification", .flag(\.security.unifiesClientPort), "`false`",
-            "`clientPort` also accepts TLS connections"),
+            "`clientPort` also accepts TLS connections"
+        )
+        .protects(.on, otherwise: "the client port does not accept TLS"),
         .property(
             "client.certReload", .flag(\.security.clientKeys.reloads), "`true`",
-            "reload the key and trust stores when they change. Apache's default is `false`"),
+            "reload the key and trust stores when they change. Apache's default is `false`"
+        )
+        .protects(.on, otherwise: "new certificates and CRLs are not loaded"),
         .file(
             "conclave.certReloadIntervalMs", .number(\.security.reloadMilliseconds, 10...int32, unit: "milliseconds"),
             "10000 ms", "how often the stores, the users file and the login file are checked for changes"),
@@ -35,25 +45,34 @@ extension ConfigurationKey {
             "conclave.ignoreListedClientPort", .flag(\.security.ignoresListedPort), "`false`",
             "ignore the client port in the `server.N` line, so that only `clientPort` opens a plaintext port. "
                 + "A [reconfiguration](Reconfiguration.md) can set this key"
-        ),
+        )
+        .protects(.on, otherwise: "the server list opens a plaintext port"),
         .property(
             "ssl.authProvider", .optionalText(\.security.certificateProvider), "`x509`",
             "with another value the server does not start"),
         .property(
             "ssl.clientHostnameVerification", .optionalText(\.security.clientKeys.clientHostVerification), "`false`",
-            "a client's certificate must match the address that it connects from"),
+            "a client's certificate must match the address that it connects from"
+        )
+        .protects(.on, otherwise: "a client's certificate is accepted from any address"),
     ]
 
     private static let quorumTLS: [ConfigurationKey] = [
         .member(
             "sslQuorum", .file, .flag(\.security.dialsWithTLS), "`false`",
-            "connect to other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"),
+            "connect to other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"
+        )
+        .protects(.on, otherwise: "servers talk to each other without TLS"),
         .member(
             "portUnification", .property, .flag(\.security.unifiesPorts), "`false`",
-            "accept servers with and without TLS, while an ensemble migrates to TLS"),
+            "accept servers with and without TLS, while an ensemble migrates to TLS"
+        )
+        .protects(.on, otherwise: "servers do not accept TLS from each other"),
         .property(
             "sslQuorumReloadCertFiles", .flag(\.security.quorumKeys.reloads), "`true`",
-            "reload the key and trust stores when they change. Apache's default is `false`"),
+            "reload the key and trust stores when they change. Apache's default is `false`"
+        )
+        .protects(.on, otherwise: "new certificates and CRLs are not loaded"),
         .property(
             "ssl.quorum.clientHostnameVerification", .optionalText(\.security.quorumKeys.clientHostVerification),
             "`true`", "the certificate of a connecting server must match a host in its `server.N` line"),
@@ -80,7 +99,9 @@ extension ConfigurationKey {
         return [
             .property(
                 prefix + "keyStore.location", .optionalText(\.security[quorum: isForQuorum].keyStore.location), "none",
-                "the file with this server's key and certificate: PEM, PKCS12 or JKS"),
+                "the file with this server's key and certificate: PEM, PKCS12 or JKS"
+            )
+            .protects(anyText, otherwise: "there is no TLS"),
             .file(
                 "conclave.\(prefix)certificateFile", .optionalText(\.security[quorum: isForQuorum].certificateFile),
                 "none", "the certificate and its chain, if the key store has only the key"),
@@ -114,19 +135,27 @@ extension ConfigurationKey {
                 "the highest TLS version, unless `enabledProtocols` is set"),
             .property(
                 prefix + "enabledProtocols", .optionalText(\.security[quorum: isForQuorum].enabledProtocols),
-                "`TLSv1.2,TLSv1.3`", "the allowed TLS versions; versions before 1.2 are never used"),
+                "`TLSv1.2,TLSv1.3`", "the allowed TLS versions; versions before 1.2 are never used"
+            )
+            .protects(anyText, otherwise: "TLS 1.2 and 1.3 are both allowed"),
             .property(
                 prefix + "ciphersuites", .optionalText(\.security[quorum: isForQuorum].cipherSuites),
-                "AES-GCM and ChaCha20 with ECDHE", "the cipher suites, by Java's names"),
+                "AES-GCM and ChaCha20 with ECDHE", "the cipher suites, by Java's names"
+            )
+            .protects(anyText, otherwise: "the default cipher suites are allowed"),
             .property(
                 prefix + "hostnameVerification", .optionalText(\.security[quorum: isForQuorum].hostVerification),
                 "`true`", "with `false`, host names are not verified against certificates"),
             .property(
                 prefix + "crl", .optionalText(\.security[quorum: isForQuorum].revocationLists), "`false`",
-                "refuse revoked certificates. The trust store is PEM, with a CRL of each CA"),
+                "refuse revoked certificates. The trust store is PEM, with a CRL of each CA"
+            )
+            .protects(.on, otherwise: "revoked certificates get in"),
             .property(
                 prefix + "ocsp", .optionalText(\.security[quorum: isForQuorum].onlineStatus), "`false`",
-                "not supported: with `true` the server does not start"),
+                "not supported: with `true` the server does not start"
+            )
+            .protects(.on, otherwise: "no OCSP responder is asked"),
             .property(
                 prefix + "context.supplier.class", .optionalText(\.security[quorum: isForQuorum].contextSupplier),
                 "none", "not supported: with a class the server does not start"),
@@ -137,10 +166,13 @@ extension ConfigurationKey {
         .file(
             "conclave.loginFile", .optionalText(\.security.loginFile), "none",
             "a JAAS login file. `conclave server` also finds it in `SERVER_JVMFLAGS`; see [SASL](SASLAndKerberos.md)"
-        ),
+        )
+        .protects(anyText, otherwise: "nobody can log in"),
         .file(
             "conclave.users", .optionalText(\.security.usersFile), "none",
-            "a file with a line `NAME:PASSWORD` for each client, and `+NAME:PASSWORD` for a second password"),
+            "a file with a line `NAME:PASSWORD` for each client, and `+NAME:PASSWORD` for a second password"
+        )
+        .protects(anyText, otherwise: "the listed clients cannot log in"),
         .property(
             "sasl.serverconfig", .optionalText(\.security.loginSection), "`Server`",
             "the section of the login file that lists the clients' credentials"),
@@ -172,12 +204,18 @@ extension ConfigurationKey {
     private static let quorumLogins: [ConfigurationKey] = [
         .member(
             "quorum.auth.enableSasl", .file, .flag(\.security.offersLogin), "`false`",
-            "let other servers log in by DIGEST-MD5"),
+            "let other servers log in by DIGEST-MD5"
+        )
+        .protects(.on, otherwise: withoutPeerLogin),
         .member(
-            "quorum.auth.learnerRequireSasl", .file, .flag(\.security.logsIn), "`false`", "log in to other servers"),
+            "quorum.auth.learnerRequireSasl", .file, .flag(\.security.logsIn), "`false`", "log in to other servers"
+        )
+        .protects(.on, otherwise: withoutPeerLogin),
         .member(
             "quorum.auth.serverRequireSasl", .file, .flag(\.security.requiresLogin), "`false`",
-            "refuse servers that do not log in"),
+            "refuse servers that do not log in"
+        )
+        .protects(.on, otherwise: withoutPeerLogin),
         .member(
             "quorum.auth.server.saslLoginContext", .file, .optionalText(\.security.serverSection), "`QuorumServer`",
             "the section of the login file that lists the other servers' credentials"),
@@ -189,50 +227,42 @@ extension ConfigurationKey {
     private static let demands: [ConfigurationKey] = [
         .property(
             "enforce.auth.enabled", .flag(\.security.enforces), "`false`",
-            "serve only connections that have authenticated with one of `enforce.auth.schemes`"),
+            "serve only connections that have authenticated with one of `enforce.auth.schemes`"
+        )
+        .protects(.on, otherwise: withoutLogin),
         .property(
             "enforce.auth.schemes", .optionalText(\.security.enforcedSchemes), "none",
-            "`x509`, `sasl`, or both separated by a comma. Any client can get a `digest` or `ip` identity"),
+            "`x509`, `sasl`, or both separated by a comma. Any client can get a `digest` or `ip` identity"
+        )
+        .protects(anyText, otherwise: withoutLogin),
         .property(
             "sessionRequireClientSASLAuth", .flag(\.security.requiresSASL), "`false`",
-            "require SASL; overrides the `enforce.auth` keys"),
+            "require SASL; overrides the `enforce.auth` keys"
+        )
+        .protects(.on, otherwise: withoutLogin),
         .file(
             "conclave.openNodes", .special(.security(.openNodes)), "`allow`",
-            "how to treat ACLs that give every client more than read access: `allow`, `warn` or `refuse`"),
+            "how to treat ACLs that give every client more than read access: `allow`, `warn` or `refuse`"
+        )
+        .protects(.anyValue(except: ["allow", "warn"]), otherwise: "clients may make nodes that everybody may change"),
         .file(
             "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
             "which clients may use the four-letter words that reveal sessions, paths, addresses or settings, or reset statistics"
-        ),
+        )
+        .protects(.anyValue(except: ["any"]), otherwise: "other machines may list sessions and paths"),
         .member(
             "conclave.refuseUnlisted", .file, .special(.refuseUnlisted),
-            "`true` if servers authenticate and `reconfigEnabled=false`", "refuse servers that have no line `server.N`"),
+            "`true` if servers authenticate and `reconfigEnabled=false`", "refuse servers that have no line `server.N`"
+        )
+        .protects(.on, otherwise: "unlisted servers get in"),
         .property(
-            "audit.enable", .flag(\.security.audits), "`false`", "write a line for each change, login and refusal"),
+            "audit.enable", .flag(\.security.audits), "`false`", "write a line for each change, login and refusal"
+        )
+        .protects(.on, otherwise: "there is no audit log"),
         .file(
             "conclave.auditFile", .optionalText(\.security.auditFile), "`audit.log` in `dataLogDir`",
             "the path of the audit log; `-` for the standard output"),
     ]
-}
-
-extension ConfigurationKey {
-    /// Returns a suffix for a warning that says which protection is missing when the security key `name` does not take
-    /// effect. The result is empty for other keys.
-    static func consequence(without name: String) -> String {
-        let isOpen = "clients get in without authentication"
-        let consequences = [
-            "sessionRequireClientSASLAuth": isOpen, "enforce.auth.enabled": isOpen, "enforce.auth.schemes": isOpen,
-            "audit.enable": "there is no audit log",
-            "admin.forceHttps": "the admin port takes plain HTTP",
-            "admin.needClientAuth": "the admin port needs no certificate",
-            "sslQuorum": "servers talk to each other without TLS",
-            "quorum.auth.serverRequireSasl": "servers get in without a login",
-            "ssl.crl": "revoked certificates get in", "ssl.quorum.crl": "revoked certificates get in",
-            "ssl.ocsp": "no OCSP responder is asked", "ssl.quorum.ocsp": "no OCSP responder is asked",
-            "ssl.clientHostnameVerification": "a client's certificate is accepted from any address",
-            "conclave.openNodes": "clients may make nodes that everybody may change",
-        ]
-        return consequences[String(name.trimmingPrefix(prefix))].map { "; without it \($0)" } ?? ""
-    }
 }
 
 extension SecuritySettings {

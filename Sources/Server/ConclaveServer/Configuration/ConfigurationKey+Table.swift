@@ -72,8 +72,8 @@ extension ConfigurationKey {
             "KiB of log between two snapshots; 0 for no limit"),
         .file(
             "autopurge.purgeInterval", .special(.purgeInterval), "after each snapshot",
-            "the interval between purges of old files, in hours or with the unit `d`, `h`, `m` or `s`. 0 or "
-                + "less disables purging, which is Apache's default"),
+            "the interval between purges of old files, in hours or with the unit `d`, `h`, `m`, `s` or `ms` in "
+                + "either case, rounded up to whole seconds. 0 or less disables purging, which is Apache's default"),
         .file(
             "autopurge.snapRetainCount", .special(.retainedSnapshots), "3",
             "the number of snapshots to keep; at least 3"),
@@ -204,13 +204,16 @@ extension ConfigurationKey {
         .property(
             "znode.container.maxNeverUsedIntervalMs", .special(.neverUsedContainers), "0",
             "delete a container that never had a child after this time; 0 for never"),
-        .property("enforceQuota", .flag(\.enforcesQuota), "`false`", "refuse writes beyond a hard quota"),
+        .property("enforceQuota", .flag(\.enforcesQuota), "`false`", "refuse writes beyond a hard quota")
+            .protects(.on, otherwise: "quotas refuse no write"),
         .property(
             "skipACL", .word("yes", \.skipsACL, sets: true), "`no`",
             "if the value is exactly `yes`, ACLs are ignored"),
         .property(
             "DigestAuthenticationProvider.enabled", .flag(\.digestAuthenticationEnabled), "`true`",
-            "allow `digest` authentication, with a name and a password"),
+            "allow `digest` authentication, with a name and a password"
+        )
+        .protects(.off, otherwise: "clients can authenticate by digest"),
         .property(
             "DigestAuthenticationProvider.superDigest", .special(.superDigest), "none",
             "the digest of [the super user](ACLsAndAuditLog.md#the-super-user), whom no ACL restricts"),
@@ -221,6 +224,8 @@ extension ConfigurationKey {
         ),
         .file(
             "conclave.checkReadOnExistsAndEvents", .flag(\.checksReadOnExistsAndEvents), "`true`",
-            "`exists` and watch events need the read permission. `false` is what Apache 3.8.0 does"),
+            "`exists` and watch events need the read permission. `false` is what Apache 3.8.0 does"
+        )
+        .protects(.on, otherwise: "exists and watch events need no permission"),
     ]
 }

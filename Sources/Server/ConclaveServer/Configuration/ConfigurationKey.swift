@@ -35,7 +35,7 @@ struct ConfigurationKey: Sendable {
         /// A `zoo.cfg` key. An invalid value stops the server from starting.
         case file
         /// A Java system property, which is parsed leniently. Numbers may be hexadecimal, an invalid number selects the
-        /// default, and any flag value other than `true` is false.
+        /// default, and any flag value other than `true` is false. Keys with a ``Protection`` are parsed strictly.
         case property
     }
 
@@ -48,6 +48,8 @@ struct ConfigurationKey: Sendable {
     /// The default value and, below it, the description of the key, as the manual prints them.
     let standard: String
     let meaning: String
+    /// The protection that the key gives, or `nil` if ignoring the key cannot leave a server less protected.
+    var protection: Protection?
 
     /// Looks up a key by name. The name may have the prefix `zookeeper.` that Java system properties use.
     static func find(_ name: String) -> ConfigurationKey? {

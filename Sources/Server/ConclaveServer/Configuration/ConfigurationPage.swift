@@ -39,7 +39,9 @@ package enum ConfigurationPage {
             if section.title == "Ensembles" {
                 lines.append("| `server.N`, `group.N`, `weight.N` | | the members; see [Ensembles](Ensembles.md) |")
             }
-            lines += section.keys.map { "| `\(title(of: $0))` | \($0.standard) | \($0.meaning) |" }
+            lines += section.keys.map {
+                "| `\(title(of: $0))`\($0.protection == nil ? "" : " (protects)") | \($0.standard) | \($0.meaning) |"
+            }
         }
         lines += heading(withoutEffect)
         lines += [
@@ -81,6 +83,8 @@ package enum ConfigurationPage {
         "| UTF-8, UTF-16 or ISO 8859-1; any kind of line end | All are read. |",
         "| an invalid value | The server does not start. For a key that Apache reads as a Java property, such as `snapCount`, it "
             + "warns and uses the default instead, even if quotes or a comment make the value invalid. |",
+        "| a misspelt key or an invalid value, where the table says *protects* | The server "
+            + "[does not start](SecurityInternals.md#settings-that-protect). |",
     ]
 
     private static let introductions = [

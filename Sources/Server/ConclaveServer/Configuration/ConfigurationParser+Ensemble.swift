@@ -20,7 +20,7 @@ extension ConfigurationParser {
         try check(settings, list, listReader)
         if settings.localSessionsUpgradingEnabled, !settings.localSessionsEnabled {
             let key = "localSessionsUpgradingEnabled"
-            reader.warn(line(of: key), "\(key)=true has no effect without localSessionsEnabled=true")
+            reader.warn(origin(of: key), "\(key)=true has no effect without localSessionsEnabled=true")
         }
         if dynamicList == nil {
             list.warn(ensemble, &reader)
@@ -30,12 +30,12 @@ extension ConfigurationParser {
         }
         // A proposal that is not newer than the active configuration was left behind by a crash, so ignore it.
         if let pending, pending.version > ensemble.version { settings.pending = pending }
-        settings.isChosen = (line(of: "clientPort") > 0, line(of: "clientPortAddress") > 0)
-        for key in ["clientPort", "clientPortAddress", "peerType"] where line(of: key) > 0 {
-            settings.places[key] = reader.place(line(of: key))
+        settings.isChosen = (isSet("clientPort"), isSet("clientPortAddress"))
+        for key in ["clientPort", "clientPortAddress", "peerType"] where isSet(key) {
+            settings.places[key] = reader.place(origin(of: key))
         }
         for server in list.servers {
-            settings.places["server.\(server.member.id)"] = listReader.place(server.entry.line)
+            settings.places["server.\(server.member.id)"] = listReader.place(server.entry.origin)
         }
         configuration.ensemble = settings
     }
@@ -72,10 +72,9 @@ extension ConfigurationParser {
             throw missing("syncLimit", "the ticks after which a silent server counts as dead, for example 5")
         }
         guard settings.consensus.electionMinimumMilliseconds <= settings.consensus.electionMaximumMilliseconds else {
-            let line = max(
-                line(of: "fastleader.minNotificationInterval"), line(of: "fastleader.maxNotificationInterval"))
+            let keys = ["fastleader.minNotificationInterval", "fastleader.maxNotificationInterval"]
             let text = "fastleader.minNotificationInterval must not exceed fastleader.maxNotificationInterval"
-            throw reader.error(at: line, text)
+            throw reader.error(at: keys.compactMap(origin(of:)).max(), text)
         }
         guard !settings.multipleAddressesEnabled else { return }
         if let server = list.servers.first(where: { $0.member.addresses.count > 1 }) {

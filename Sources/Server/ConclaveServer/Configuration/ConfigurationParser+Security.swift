@@ -21,12 +21,12 @@ extension ConfigurationParser {
             default:
                 let reason =
                     "the schemes are world, auth, digest, ip, x509 and sasl; no other scheme can authenticate a client"
-                reader.warn(setting.line, "\(setting.name) has no effect: \(reason)")
+                reader.warn(setting.origin, "\(setting.name) has no effect: \(reason)")
             }
         case .superSubject:
             configuration.security.superSubject = DistinguishedName.canonical(setting.value)
             guard configuration.security.superSubject == nil else { return }
-            reader.warn(setting.line, "\(setting.name) defines no super user: it must look like CN=NAME,O=NAME")
+            reader.warn(setting.origin, "\(setting.name) defines no super user: it must look like CN=NAME,O=NAME")
         case .identity:
             configuration.security.identityName = AlternativeName.Kind(rawValue: setting.value)
             guard ["subject", "uri", "dns", "email"].contains(setting.value) else {
@@ -52,7 +52,7 @@ extension ConfigurationParser {
             try checkEnforcement()
             try checkPeers()
         } catch {
-            throw reader.error(at: line(of: error.key), error.description)
+            throw reader.error(at: origin(of: error.key), error.description)
         }
         warnOfUnusedCRLs()
     }
@@ -64,7 +64,7 @@ extension ConfigurationParser {
         where !isUsed && keys.revocationLists ?? "false" != "false" {
             let key = keys.prefix + "crl"
             let other = keys.prefix == "ssl." && usesQuorumKeys ? "; servers and HTTPS use ssl.quorum.crl" : ""
-            reader.warn(line(of: key), "\(key) has no effect: no port uses the stores \(keys.prefix)…\(other)")
+            reader.warn(origin(of: key), "\(key) has no effect: no port uses the stores \(keys.prefix)…\(other)")
         }
     }
 
@@ -74,10 +74,10 @@ extension ConfigurationParser {
         guard security.clientKeys.keyStore.location != nil else {
             let key = security.securePort == nil ? "client.portUnification" : "secureClientPort"
             (configuration.security.securePort, configuration.security.unifiesClientPort) = (nil, false)
-            guard line(of: "clientPort") > 0 || !allServers.isEmpty else {
+            guard isSet("clientPort") || !allServers.isEmpty else {
                 throw KeyProblem(key, "TLS needs ssl.keyStore.location")
             }
-            return reader.warn(line(of: key), "\(key) has no effect: there is no TLS without ssl.keyStore.location")
+            return reader.warn(origin(of: key), "\(key) has no effect: there is no TLS without ssl.keyStore.location")
         }
         guard security.certificateProvider ?? "x509" == "x509" else {
             throw KeyProblem("ssl.authProvider", "must be x509")
@@ -92,7 +92,7 @@ extension ConfigurationParser {
             throw KeyProblem("enforce.auth.enabled", "\(key) is missing: x509, sasl, or both")
         }
         if security.enforcedSchemes != nil, !security.enforces {
-            reader.warn(line(of: key), "\(key) has no effect: it applies only with enforce.auth.enabled=true")
+            reader.warn(origin(of: key), "\(key) has no effect: it applies only with enforce.auth.enabled=true")
         }
         for scheme in required {
             switch scheme {
@@ -108,7 +108,7 @@ extension ConfigurationParser {
                 }
             case .digest where configuration.digestAuthenticationEnabled, .ip:
                 let reason = scheme == .ip ? "every client has an address" : "any name and password make an identity"
-                reader.warn(line(of: key), "\(key): \(scheme.rawValue) admits every client: \(reason)")
+                reader.warn(origin(of: key), "\(key): \(scheme.rawValue) admits every client: \(reason)")
             default: throw KeyProblem(key, "this server has no scheme \(scheme.rawValue)")
             }
         }
@@ -130,7 +130,7 @@ extension ConfigurationParser {
             let reason = "there is no TLS without ssl.quorum.keyStore.location"
             guard !peers.dialsWithTLS else { throw KeyProblem("sslQuorum", reason) }
             configuration.ensemble?.security.unifiesPorts = false
-            return reader.warn(line(of: "portUnification"), "portUnification has no effect: \(reason)")
+            return reader.warn(origin(of: "portUnification"), "portUnification has no effect: \(reason)")
         }
         _ = try configuration.security.quorumKeys.settings()
     }

@@ -1,24 +1,24 @@
 import ConclaveConsensus
 import ConclaveCore
 
-/// Turns the entries of a file into a configuration, one after the other.
+/// Turns the entries of all sources into a configuration, one after the other.
 struct ConfigurationParser {
     var reader: ValueReader
     var configuration = ServerConfiguration(dataDirectory: "", clientPort: 0)
-    /// The line on which each key was last given.
-    private var lines: [String: Int] = [:]
+    /// Where each key was last given.
+    private var origins: [String: ConfigurationEntry.Origin] = [:]
     /// The raw value of each known key. A reload compares these values to find what has changed.
     private(set) var values: [String: String] = [:]
     private var list = ServerList()
     /// The ensemble keys, which are applied once it is known whether the server is standalone.
     var postponed: [Setting] = []
     /// The entries with unknown keys. If a required key is missing, they are searched for a misspelling of it.
-    private var unknownEntries: [Properties.Entry] = []
+    private var unknownEntries: [ConfigurationEntry] = []
     /// The raw values of `dataDir` and `dataLogDir`, including any quotes or trailing comment.
     private(set) var folders: [String: String] = [:]
     var standaloneEnabled = true
     /// The file with the server list, and the line that names it.
-    private(set) var dynamicFile: (path: String, entry: Properties.Entry)?
+    private(set) var dynamicFile: (path: String, entry: ConfigurationEntry)?
     var dynamicList: (list: ServerList, reader: ValueReader)?
     var pending: EnsembleConfiguration?
 
@@ -30,14 +30,14 @@ struct ConfigurationParser {
     /// Parses all entries of a file. If a key is repeated, the last line wins. A key with the prefix `zookeeper.` is
     /// ignored if the same key also occurs without the prefix.
     mutating func take(_ properties: Properties) throws(ZooKeeperError) {
-        var lastLines: [String: Int] = [:]
-        for entry in properties.entries { lastLines[entry.key] = entry.line }
-        for entry in properties.entries {
+        let entries = properties.configurationEntries
+        let last = Dictionary(entries.map { ($0.key, $0.origin) }) { $1 }
+        for entry in entries {
             let prefix = ConfigurationKey.prefix
             let plain = entry.key.hasPrefix(prefix) ? String(entry.key.dropFirst(prefix.count)) : nil
-            if let plain, let line = lastLines[plain] {
-                reader.warn(entry.line, "\(entry.key) has no effect beside \(plain) in line \(line)")
-            } else if lastLines[entry.key] == entry.line {
+            if let plain, let other = last[plain] {
+                reader.warn(entry.origin, "\(entry.key) has no effect beside \(plain) in \(reader.mention(other))")
+            } else if last[entry.key] == entry.origin {
                 try take(entry)
             } else {
                 note(entry)
@@ -45,15 +45,16 @@ struct ConfigurationParser {
         }
     }
 
-    /// Records the line of a key, and warns if the key was given before.
-    private mutating func note(_ entry: Properties.Entry) {
-        if let earlier = lines.updateValue(entry.line, forKey: entry.key) {
-            reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) is ignored")
+    /// Records the origin of a key, and warns if the key was given before.
+    private mutating func note(_ entry: ConfigurationEntry) {
+        if let earlier = origins.updateValue(entry.origin, forKey: entry.key) {
+            reader.warn(entry.origin, "\(entry.key) is given again; \(reader.mention(earlier)) is ignored")
         }
     }
 
-    mutating func take(_ entry: Properties.Entry) throws(ZooKeeperError) {
+    mutating func take(_ entry: ConfigurationEntry) throws(ZooKeeperError) {
         note(entry)
+        noteSlips(in: entry)
         if ServerList.contains(key: entry.key) || ConfigurationKey.find(entry.key) != nil {
             values[ConfigurationKey.plain(entry.key)] = entry.value
         }
@@ -62,10 +63,8 @@ struct ConfigurationParser {
             unknownEntries.append(entry)
             let hint =
                 ConfigurationKey.misnamed[entry.key].map { "; the key is \($0)" }
-                ?? ConfigurationKey.suggestion(for: entry.key).map {
-                    "\(ConfigurationKey.consequence(without: $0)); did you mean \($0)?"
-                }
-            return reader.warn(entry.line, "unknown key \(Self.visible(entry.key)) has no effect\(hint ?? "")")
+                ?? ConfigurationKey.suggestion(for: entry.key).map { "; did you mean \($0)?" }
+            return reader.warn(entry.origin, "unknown key \(entry.visibleKey) has no effect\(hint ?? "")")
         }
         var setting = Setting(entry, key)
         if setting.reading == .file { setting = Setting(bare(entry), key) }
@@ -75,23 +74,29 @@ struct ConfigurationParser {
 
     /// Strips quotes and a trailing comment from a value, with a warning. Apache's server does not strip them: it
     /// rejects such a value or, for a directory, makes them part of the name.
-    private mutating func bare(_ entry: Properties.Entry) -> Properties.Entry {
+    private mutating func bare(_ entry: ConfigurationEntry) -> ConfigurationEntry {
         let value = entry.bareValue
         if ["dataDir", "dataLogDir"].contains(entry.key) { folders[entry.key] = entry.value }
         guard value != entry.value else { return entry }
         reader.warn(
-            entry.line,
+            entry.origin,
             "\(entry.key)=\(entry.value) counts as \(value): write values without quotes, and comments in lines of "
                 + "their own")
-        return entry.with(value: value)
+        return ConfigurationEntry(key: entry.key, value: value, origin: entry.origin)
     }
 
-    /// Escapes the whitespace and invisible characters in a key, so that a message shows them.
-    private static func visible(_ key: String) -> String {
-        key.unicodeScalars.reduce(into: "") { text, scalar in
-            let isPlain =
-                scalar.value > 0x20 && !scalar.properties.isWhitespace && !scalar.properties.isDefaultIgnorableCodePoint
-            text += isPlain ? String(scalar) : "\\u{" + String(scalar.value, radix: 16) + "}"
+    /// Records a protection that an entry asks for under a misspelt key, or inside the value of another key.
+    private mutating func noteSlips(in entry: ConfigurationEntry) {
+        // Other formats begin a comment with `;` or `//`, and an invisible character can stand in front of a `#`.
+        guard !entry.key.prefix(while: { !$0.isLetter }).contains(where: "#!;/".contains) else { return }
+        // The row "admin." matches every key of the admin port that the server lacks, and so every misspelt one.
+        let isKnown = ConfigurationKey.find(entry.key).map { $0.name != "admin." } ?? false
+        if !isKnown, let key = NearMiss.key(meantBy: entry.key) {
+            reader.noteIneffective(
+                entry, meaning: key, because: "unknown key \(entry.visibleKey); did you mean \(key.name)?")
+        } else if let (key, inner) = NearMiss.setting(inside: entry) {
+            let reason = "\(key.name) is read as part of the value of \(entry.visibleKey); it must stand alone"
+            reader.noteIneffective(inner, meaning: key, because: reason)
         }
     }
 
@@ -114,6 +119,7 @@ struct ConfigurationParser {
     /// Runs the checks that involve several keys, and returns the finished configuration with its warnings.
     mutating func finish() throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
         try applyServerList()
+        try reader.checkProtections(inEnsemble: configuration.ensemble != nil)
         guard !configuration.dataDirectory.isEmpty else {
             throw missing("dataDir", "the directory where the server keeps its data")
         }
@@ -121,7 +127,7 @@ struct ConfigurationParser {
         finishHTTP()
         if configuration.ensemble == nil {
             configuration.security.hasPlainPort =
-                line(of: "clientPort") > 0 || allServers.first?.member.clientPort != nil
+                isSet("clientPort") || allServers.first?.member.clientPort != nil
             guard configuration.security.hasPlainPort || configuration.security.securePort != nil else {
                 throw missing("clientPort", "the port for clients, for example 2181")
             }
@@ -129,16 +135,15 @@ struct ConfigurationParser {
         let lowest = configuration.minimumSessionTimeoutMilliseconds ?? 2 * configuration.tickTimeMilliseconds
         let highest = configuration.maximumSessionTimeoutMilliseconds ?? 20 * configuration.tickTimeMilliseconds
         guard lowest <= highest else {
-            let line = [line(of: "minSessionTimeout"), line(of: "maxSessionTimeout")].first { $0 > 0 } ?? 0
             let text = "minSessionTimeout (\(lowest) ms) must not exceed maxSessionTimeout (\(highest) ms)"
-            throw reader.error(at: line, text)
+            throw reader.error(at: origin(of: "minSessionTimeout") ?? origin(of: "maxSessionTimeout"), text)
         }
         if !configuration.forceSync {
-            reader.warn(line(of: "forceSync"), "forceSync=no: a crash of the machine can lose acknowledged writes")
+            reader.warn(origin(of: "forceSync"), "forceSync=no: a crash of the machine can lose acknowledged writes")
         }
         if configuration.skipsACL {
             reader.warn(
-                line(of: "skipACL"), "skipACL=yes: access control lists are ignored, every client has full access")
+                origin(of: "skipACL"), "skipACL=yes: access control lists are ignored, every client has full access")
         }
         return (configuration, reader.warnings + (dynamicList?.reader.warnings ?? []))
     }
@@ -147,12 +152,12 @@ struct ConfigurationParser {
     /// one.
     func missing(_ key: String, _ meaning: String) -> ZooKeeperError {
         if let unknown = unknownEntries.first(where: { ConfigurationKey.suggestion(for: $0.key) == key }) {
-            let found =
-                "\(reader.mention(unknown.line)) says \(Self.visible(unknown.key)), and keys are sensitive to case and spaces"
-            return reader.error(at: unknown.line, "\(key) is missing: \(found)")
+            let found = "\(reader.mention(unknown.origin)) says \(unknown.visibleKey)"
+            return reader.error(
+                at: unknown.origin, "\(key) is missing: \(found), and keys are sensitive to case and spaces")
         }
-        guard lines.count > unknownEntries.count else {
-            let text = lines.isEmpty ? "the file is empty" : "no line of the file has a key that a server knows"
+        guard origins.count > unknownEntries.count else {
+            let text = origins.isEmpty ? "the file is empty" : "no line of the file has a key that a server knows"
             return reader.missing(key, "\(meaning); \(text)")
         }
         return reader.missing(key, meaning)
@@ -185,7 +190,7 @@ struct ConfigurationParser {
             // The digest is as sensitive as a password, so no message may include it.
             if !setting.value.contains(":") {
                 reader.warn(
-                    setting.line, "\(setting.name) defines no super user: it must look like USER:BASE64-OF-HASH")
+                    setting.origin, "\(setting.name) defines no super user: it must look like USER:BASE64-OF-HASH")
             }
             configuration.superDigest = setting.value.contains(":") ? setting.value : nil
         case .digestAlgorithm:
@@ -212,7 +217,10 @@ struct ConfigurationParser {
         return host.isEmpty ? ServerConfiguration.loopback : host
     }
 
-    func line(of key: String) -> Int { lines[key] ?? lines[ConfigurationKey.prefix + key] ?? 0 }
+    /// Returns where a key was given, or `nil` if it is not set.
+    func origin(of key: String) -> ConfigurationEntry.Origin? { origins[key] ?? origins[ConfigurationKey.prefix + key] }
+
+    func isSet(_ key: String) -> Bool { origin(of: key) != nil }
 }
 
 /// The list of servers, and whether it makes an ensemble.
@@ -232,10 +240,10 @@ extension ConfigurationParser {
         let (list, listReader) = dynamicList ?? (list, reader)
         let voters = list.servers.count { $0.member.role == .participant }
         guard let first = list.servers.first else {
-            if dynamicFile != nil { throw listReader.error(at: 0, "names no server (server.N)") }
+            if dynamicFile != nil { throw listReader.error(at: nil, "names no server (server.N)") }
             guard standaloneEnabled else {
                 let text = "standaloneEnabled=false: an ensemble needs a list of servers (server.N)"
-                throw reader.error(at: line(of: "standaloneEnabled"), text)
+                throw reader.error(at: origin(of: "standaloneEnabled"), text)
             }
             warnOfHierarchy(list)
             return try applyPostponedAlone()
@@ -245,7 +253,7 @@ extension ConfigurationParser {
         if let observer = list.servers.first(where: { $0.member.role == .observer }) {
             let more = voters == 1 ? "more voters, or standaloneEnabled=false" : "voters"
             throw listReader.error(
-                at: observer.entry.line, "server.\(observer.member.id): an observer needs \(more)")
+                at: observer.entry.origin, "server.\(observer.member.id): an observer needs \(more)")
         }
         warnOfHierarchy(list)
         try applyPostponedAlone()
@@ -254,7 +262,7 @@ extension ConfigurationParser {
 
     private mutating func warnOfHierarchy(_ list: ServerList) {
         guard let entry = list.hierarchy else { return }
-        reader.warn(entry.line, "\(entry.key) has no effect: groups and weights belong to ensembles")
+        reader.warn(entry.origin, "\(entry.key) has no effect: groups and weights belong to ensembles")
     }
 
     private mutating func applyPostponedAlone() throws(ZooKeeperError) {
@@ -274,15 +282,14 @@ extension ConfigurationParser {
         of server: ServerList.Server, _ listReader: ValueReader
     ) throws(ZooKeeperError) {
         guard let port = server.member.clientPort, let host = server.member.clientHost else { return }
-        let (portLine, addressLine) = (line(of: "clientPort"), line(of: "clientPortAddress"))
-        let hasOtherPort = portLine > 0 && configuration.clientPort != port
+        let hasOtherPort = isSet("clientPort") && configuration.clientPort != port
         let address = configuration.clientAddress
-        let hasOtherAddress = addressLine > 0 && address != host && !HostText.isWildcard(address)
+        let hasOtherAddress = isSet("clientPortAddress") && address != host && !HostText.isWildcard(address)
         guard !hasOtherPort, !hasOtherAddress || !server.namesClientHost else {
             let place = hasOtherPort ? "clientPort=\(configuration.clientPort)" : "clientPortAddress=\(address)"
-            let text =
-                "the address for clients contradicts \(place) in \(reader.mention(hasOtherPort ? portLine : addressLine)), which takes precedence"
-            return reader.warn(server.entry.line, "server.\(server.member.id): \(text)")
+            let other = reader.mention(origin(of: hasOtherPort ? "clientPort" : "clientPortAddress"))
+            let text = "the address for clients contradicts \(place) in \(other), which takes precedence"
+            return reader.warn(server.entry.origin, "server.\(server.member.id): \(text)")
         }
         configuration.clientPort = port
         if !hasOtherAddress { configuration.clientAddress = host }

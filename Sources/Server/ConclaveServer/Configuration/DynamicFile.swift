@@ -7,14 +7,14 @@ import ConclaveCore
 struct DynamicFile {
     var list = ServerList()
     private(set) var reader: ValueReader
-    private var lines: [String: Int] = [:]
+    private var origins: [String: ConfigurationEntry.Origin] = [:]
 
     init(file: String) { reader = ValueReader(file: file) }
 
     mutating func take(_ properties: Properties, versionIsAllowed: Bool) throws(ZooKeeperError) {
-        for entry in properties.entries {
-            if let earlier = lines.updateValue(entry.line, forKey: entry.key) {
-                reader.warn(entry.line, "\(entry.key) is given again; line \(earlier) is ignored")
+        for entry in properties.configurationEntries {
+            if let earlier = origins.updateValue(entry.origin, forKey: entry.key) {
+                reader.warn(entry.origin, "\(entry.key) is given again; \(reader.mention(earlier)) is ignored")
             }
             if ServerList.contains(key: entry.key) {
                 try list.take(entry, reader)

@@ -18,13 +18,6 @@ package struct Properties: Equatable, Sendable {
         package let line: Int
         /// The line on which the entry ends. It differs from `line` only if the entry has continuation lines.
         package let lastLine: Int
-
-        init(key: String, value: String, line: Int, lastLine: Int? = nil) {
-            self.key = key
-            self.value = value
-            self.line = line
-            self.lastLine = lastLine ?? line
-        }
     }
 
     package struct SyntaxError: Error, Equatable, Sendable {

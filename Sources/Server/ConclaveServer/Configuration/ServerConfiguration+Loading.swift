@@ -66,7 +66,7 @@ extension ServerConfiguration {
                 return meant
             }
             warnings.append(
-                "\(parser.reader.place(parser.line(of: key))): \(key) is the folder \(found), which already exists")
+                "\(parser.reader.place(parser.origin(of: key))): \(key) is the folder \(found), which already exists")
             return found
         }
         dataDirectory = folder("dataDir", dataDirectory) ?? dataDirectory

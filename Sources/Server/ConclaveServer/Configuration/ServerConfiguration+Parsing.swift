@@ -13,7 +13,7 @@ extension ServerConfiguration {
     /// - Returns: the configuration, with a warning for every unknown, repeated or unsupported key and for every
     ///   setting that weakens a guarantee.
     /// - Throws: ``ZooKeeperError/Code/badConfiguration``; the message names file, line, key, value and what is
-    ///   allowed.
+    ///   allowed. A misspelt key that would protect the server, such as `enforce.auth.enable`, is an error too.
     public static func parse(
         text: String, file: String
     ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
@@ -41,7 +41,7 @@ extension ServerConfiguration {
         var parser = ConfigurationParser(file: "command line")
         let keys = ["clientPort", "dataDir", "tickTime", "maxClientCnxns"]
         for (number, argument) in arguments.enumerated() {
-            try parser.take(Properties.Entry(key: keys[number], value: argument, line: number + 1))
+            try parser.take(ConfigurationEntry(key: keys[number], value: argument, origin: .line(number + 1)))
         }
         return try parser.finish().configuration
     }

@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// Parses the lines that define an ensemble's members: `server.N`, `group.N` and `weight.N`.
 struct ServerList {
-    typealias Entry = Properties.Entry
+    typealias Entry = ConfigurationEntry
 
     struct Server {
         let entry: Entry
@@ -67,7 +67,7 @@ struct ServerList {
             try configuration.requireWeights()
             return configuration
         } catch {
-            throw reader.error(at: hierarchy?.line ?? servers.first?.entry.line ?? 0, error.message)
+            throw reader.error(at: hierarchy?.origin ?? servers.first?.entry.origin, error.message)
         }
     }
 
@@ -111,13 +111,13 @@ extension Substring {
 /// Warns about a server list that is usable but probably a mistake.
 extension ServerList {
     mutating func warn(_ configuration: EnsembleConfiguration, _ reader: inout ValueReader) {
-        let line = servers.first?.entry.line ?? 0
+        let origin = servers.first?.entry.origin
         let voters = configuration.voters.count
         if voters <= 2, !configuration.isHierarchical {
             let text = voters == 1 ? "a single voter" : "two voters"
-            reader.warn(line, "\(text): the ensemble stops when a server fails; three voters survive that")
+            reader.warn(origin, "\(text): the ensemble stops when a server fails; three voters survive that")
         } else if voters % 2 == 0, !configuration.isHierarchical {
-            reader.warn(line, "\(voters) voters survive as many failures as \(voters - 1) do")
+            reader.warn(origin, "\(voters) voters survive as many failures as \(voters - 1) do")
         }
         // Comparing all pairs is affordable, because an ensemble has at most 1,024 members.
         for (number, server) in servers.enumerated() {
@@ -126,12 +126,12 @@ extension ServerList {
             if let other = earlier.first(where: {
                 $0.member.addresses.contains(where: server.member.addresses.contains)
             }) {
-                reader.warn(server.entry.line, "server.\(id) has an address of server.\(other.member.id)")
+                reader.warn(server.entry.origin, "server.\(id) has an address of server.\(other.member.id)")
             }
             // A session id consists of the lowest byte of the server id, the time and a counter.
             if let other = earlier.first(where: { $0.member.id.rawValue & 0xFF == id.rawValue & 0xFF }) {
                 let text = "the ids \(other.member.id) and \(id) end in the same byte"
-                reader.warn(server.entry.line, text + ": sessions of the two servers can collide")
+                reader.warn(server.entry.origin, text + ": sessions of the two servers can collide")
             }
         }
     }

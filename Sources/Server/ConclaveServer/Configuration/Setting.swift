@@ -1,12 +1,12 @@
-/// An entry of a configuration file, together with the definition of its key.
+/// An entry of the configuration, together with the definition of its key.
 struct Setting: Sendable {
     let key: ConfigurationKey
-    let entry: Properties.Entry
+    let entry: ConfigurationEntry
     /// How strictly the value is parsed. A line with the prefix `zookeeper.` is always parsed leniently, because
     /// Apache's server ignores such a line and starts whatever its value is.
     let reading: ConfigurationKey.Reading
 
-    init(_ entry: Properties.Entry, _ key: ConfigurationKey) {
+    init(_ entry: ConfigurationEntry, _ key: ConfigurationKey) {
         self.key = key
         self.entry = entry
         reading = Self.hasPrefix(entry.key, key) ? .property : key.reading
@@ -14,7 +14,7 @@ struct Setting: Sendable {
 
     var name: String { entry.key }
     var value: String { entry.value }
-    var line: Int { entry.line }
+    var origin: ConfigurationEntry.Origin { entry.origin }
     /// Whether the line says `zookeeper.` in front of the key.
     var hasPrefix: Bool { Self.hasPrefix(name, key) }
 
@@ -37,41 +37,5 @@ struct Setting: Sendable {
         // Require a digit first, because `Int.init` would accept a second sign.
         guard digits.first?.isHexDigit == true, let number = Int(digits, radix: radix) else { return nil }
         return isNegative ? -number : number
-    }
-}
-
-extension Properties.Entry {
-    /// The value without surrounding quotes, a trailing comment or invisible spaces.
-    ///
-    /// The properties format gives these no special meaning, so Apache's server treats them as part of the value.
-    var bareValue: String {
-        let text = Self.trimmed(value[...])
-        if let open = text.first, let close = Self.quotes[open], let end = text.dropFirst().firstIndex(of: close) {
-            let rest = Self.trimmed(text[text.index(after: end)...])
-            if rest.isEmpty || rest.first == "#" { return String(Self.trimmed(text[..<end].dropFirst())) }
-        }
-        var previous: Character = "\0"
-        for index in text.indices {
-            if text[index] == "#", previous.isWhitespace { return String(Self.trimmed(text[..<index])) }
-            previous = text[index]
-        }
-        return String(text)
-    }
-
-    /// The same line with another value.
-    func with(value: String) -> Self { Self(key: key, value: value, line: line, lastLine: lastLine) }
-
-    private static let quotes: [Character: Character] = [
-        "\"": "\"", "'": "'", "\u{201C}": "\u{201D}", "\u{201E}": "\u{201C}",
-    ]
-
-    private static func trimmed(_ text: Substring) -> Substring {
-        // Also trim the byte order mark and the zero-width space, which Unicode does not class as whitespace.
-        let isBlank = { (character: Character) in
-            character.isWhitespace || character == "\u{FEFF}" || character == "\u{200B}"
-        }
-        var text = text.drop(while: isBlank)
-        while let last = text.last, isBlank(last) { text.removeLast() }
-        return text
     }
 }

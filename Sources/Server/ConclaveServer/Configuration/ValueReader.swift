@@ -2,14 +2,15 @@ import ConclaveCore
 
 /// Parses the values of one configuration file and collects warnings for the operator.
 struct ValueReader {
-    typealias Entry = Properties.Entry
+    typealias Entry = ConfigurationEntry
+    typealias Origin = ConfigurationEntry.Origin
 
     /// The name of the file, for messages.
     let file: String
     /// The warnings so far, each starting with its file and line.
     private(set) var warnings: [String] = []
-    /// Maps the artificial line numbers of entries from the environment to the names of their variables.
-    var origins: [Int: String] = [:]
+    /// The protections that were asked for and have no effect, each with the error that stops the start.
+    private var lostProtections: [(key: ConfigurationKey, error: ZooKeeperError)] = []
 
     init(file: String) { self.file = file }
 
@@ -17,6 +18,10 @@ struct ValueReader {
     mutating func apply<Root: Configurable>(
         _ effect: ConfigurationKey.Effect<Root>, of setting: Setting, to root: inout Root
     ) throws(ZooKeeperError) -> Root.Special? {
+        if setting.key.protection?.request == .on, Bool(setting.value.lowercased()) == nil {
+            let rule = "must be true or false, without quotes and without a trailing comment"
+            noteIneffective(setting.entry, meaning: setting.key, because: "\(setting.name) \(rule)")
+        }
         switch effect {
         case .text(let property):
             guard !setting.value.isEmpty else { throw bad(setting.entry, "must not be empty") }
@@ -51,9 +56,7 @@ struct ValueReader {
             return special
         case .ignored(let reason, let harmless):
             if let reason, !harmless.contains(setting.value.lowercased()) {
-                warn(
-                    setting.line,
-                    "\(setting.name) has no effect: \(reason)\(ConfigurationKey.consequence(without: setting.name))")
+                warn(setting.origin, "\(setting.name) has no effect: \(reason)")
             }
         }
         return nil
@@ -83,13 +86,14 @@ struct ValueReader {
     mutating func warnOfDefault(_ setting: Setting, _ rule: String) {
         let isWrapped = setting.entry.bareValue != setting.value
         let hint = isWrapped ? ", without quotes and without a trailing comment" : ""
-        warn(setting.line, "\(setting.name)=\(setting.value) has no effect, the default is used: it \(rule)\(hint)")
+        warn(setting.origin, "\(setting.name)=\(setting.value) has no effect, the default is used: it \(rule)\(hint)")
+        noteIneffective(setting.entry, meaning: setting.key, because: "\(setting.name) \(rule)\(hint)")
     }
 
     /// Parses a number, and raises it to `minimum` with a warning if it is lower.
     mutating func raised(_ setting: Setting, to minimum: Int, unit: String) throws(ZooKeeperError) -> Int? {
         guard let count = try number(setting, in: Self.anyInt32, unit: unit) else { return nil }
-        if count < minimum { warn(setting.line, "\(setting.name)=\(count) is raised to the minimum, \(minimum)") }
+        if count < minimum { warn(setting.origin, "\(setting.name)=\(count) is raised to the minimum, \(minimum)") }
         return max(minimum, count)
     }
 
@@ -99,10 +103,7 @@ struct ValueReader {
         case "false": return false
         default:
             guard setting.reading == .property else { throw bad(setting.entry, "must be true or false") }
-            let consequence = ConfigurationKey.consequence(without: setting.name)
-            warn(
-                setting.line,
-                "\(setting.name)=\(setting.value) counts as false: only the value true enables it\(consequence)")
+            warn(setting.origin, "\(setting.name)=\(setting.value) counts as false: only the value true enables it")
             return false
         }
     }
@@ -114,54 +115,84 @@ struct ValueReader {
         if setting.value == word, !setting.hasPrefix { return true }
         if setting.value != opposite {
             warn(
-                setting.line, "\(setting.name)=\(setting.value) has no effect: only \(setting.key.name)=\(word) has one"
+                setting.origin,
+                "\(setting.name)=\(setting.value) has no effect: only \(setting.key.name)=\(word) has one"
             )
         }
         return false
     }
 
-    /// Parses an interval and returns it in seconds, or 0 for never. A value without a unit suffix is in hours.
+    /// Parses an interval and returns it in seconds, or 0 for never. A value without a unit suffix is in hours, and
+    /// milliseconds are rounded up to whole seconds.
+    ///
+    /// - Source: `Time.parseTimeInterval` on Apache's master branch, for the units, which may be in upper case.
     func interval(_ setting: Setting) throws(ZooKeeperError) -> Int {
-        let units: [Character: Int] = ["d": 86_400, "h": 3600, "m": 60, "s": 1]
-        let unit = setting.value.last.flatMap { units[$0] }
-        let digits = unit == nil ? setting.value[...] : setting.value.dropLast()
-        guard let count = Int(digits), Self.anyInt32.contains(count) else {
-            throw bad(setting.entry, "must be a number of hours, or a number with d, h, m or s; 0 or less for never")
+        let milliseconds = ["": 3_600_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1]
+        let digits = setting.value.prefix { !$0.isLetter }
+        guard let count = Int(digits), Self.anyInt32.contains(count),
+            let unit = milliseconds[setting.value[digits.endIndex...].lowercased()]
+        else {
+            let rule = "must be a number of hours, or a number with d, h, m, s or ms; 0 or less for never"
+            throw bad(setting.entry, rule)
         }
-        return max(0, count) * (unit ?? 3600)
+        return (max(0, count) * unit + 999) / 1000
     }
 
     mutating func words(_ setting: Setting) -> ServerConfiguration.FourLetterWords {
         let words = setting.value.split(separator: ",").map { String($0.filter { !$0.isWhitespace }) }
         if words.contains("*") { return .all }
         for word in words where word.utf8.count != 4 {
-            warn(setting.line, "\(setting.name): \"\(word)\" is not a four-letter word")
+            warn(setting.origin, "\(setting.name): \"\(word)\" is not a four-letter word")
         }
         return .only(Set(words))
     }
 
+    // MARK: Protections
+
+    /// Records that an entry for `key` does not take effect. If the entry asks for a protection, ``checkProtections``
+    /// will stop the start.
+    ///
+    /// - Parameter reason: the beginning of the error message. It must not contain a value, which could be a secret.
+    mutating func noteIneffective(_ entry: Entry, meaning key: ConfigurationKey, because reason: String) {
+        guard let protection = key.protection, protection.isRequested(by: entry) else { return }
+        lostProtections.append((key, error(at: entry.origin, "\(reason) (without it \(protection.loss))")))
+    }
+
+    /// Throws if a protection was asked for and has no effect. A standalone server has no connections to other servers,
+    /// so it does not miss the protections for them.
+    func checkProtections(inEnsemble: Bool) throws(ZooKeeperError) {
+        if let lost = lostProtections.first(where: { inEnsemble || $0.key.ensemble == nil }) { throw lost.error }
+    }
+
     // MARK: Messages
 
-    /// Returns a location for the start of a message: `file:line`, or the name of an environment variable.
-    func place(_ line: Int) -> String { origins[line] ?? "\(file):\(line)" }
+    /// Returns a location for the start of a message: `file:line`, the name of an environment variable, or the name of
+    /// the file if the message is about no particular entry.
+    func place(_ origin: Origin?) -> String {
+        switch origin {
+        case .line(let number): "\(file):\(number)"
+        case .variable(let name), .javaOption(let name): name
+        case nil: file
+        }
+    }
 
     /// Returns a location for the middle of a sentence: `line 3`, or the name of an environment variable.
-    func mention(_ line: Int) -> String { origins[line] ?? "line \(line)" }
+    func mention(_ origin: Origin?) -> String {
+        guard case .line(let number) = origin else { return place(origin) }
+        return "line \(number)"
+    }
 
-    mutating func warn(_ line: Int, _ sentence: String) { warnings.append("\(place(line)): \(sentence)") }
-
-    mutating func warn(_ sentence: String) { warnings.append("\(file): \(sentence)") }
+    mutating func warn(_ origin: Origin?, _ sentence: String) { warnings.append("\(place(origin)): \(sentence)") }
 
     /// Returns the error for an invalid entry. The message names the file, line, key and value.
     func bad(_ entry: Entry, _ sentence: String, hidingValue: Bool = false) -> ZooKeeperError {
         let value = hidingValue ? "(hidden)" : entry.value
-        return error(at: entry.line, "\(entry.key)=\(value): \(sentence)")
+        return error(at: entry.origin, "\(entry.key)=\(value): \(sentence)")
     }
 
-    func error(at line: Int, _ sentence: String) -> ZooKeeperError {
-        let place = origins[line] ?? (line > 0 ? "\(file):\(line)" : file)
-        return ZooKeeperError(.badConfiguration, message: "\(place): \(sentence)")
+    func error(at origin: Origin?, _ sentence: String) -> ZooKeeperError {
+        ZooKeeperError(.badConfiguration, message: "\(place(origin)): \(sentence)")
     }
 
-    func missing(_ key: String, _ meaning: String) -> ZooKeeperError { error(at: 0, "\(key) is missing: \(meaning)") }
+    func missing(_ key: String, _ meaning: String) -> ZooKeeperError { error(at: nil, "\(key) is missing: \(meaning)") }
 }

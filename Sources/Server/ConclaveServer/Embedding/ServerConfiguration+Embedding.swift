@@ -16,13 +16,13 @@ extension ServerConfiguration {
         var parser = ConfigurationParser(file: origin)
         // The directory bypasses the parser, which would strip quotes and comments from its name.
         parser.configuration.dataDirectory = dataDirectory
-        for (line, (key, value)) in zip(1..., settings.sorted { $0.key < $1.key }) {
+        for (key, value) in settings.sorted(by: { $0.key < $1.key }) {
             guard ServerList.contains(key: key) || ConfigurationKey.find(key) != nil else {
                 let hint = ConfigurationKey.suggestion(for: key).map { "; did you mean \($0)?" } ?? ""
                 throw ZooKeeperError(.badConfiguration, message: "\(origin): there is no key \(key)\(hint)")
             }
-            parser.reader.origins[line] = ServerList.contains(key: key) ? "members" : origin
-            try parser.take(Properties.Entry(key: key, value: value, line: line))
+            let parameter = ServerList.contains(key: key) ? "members" : origin
+            try parser.take(ConfigurationEntry(key: key, value: value, origin: .variable(parameter)))
         }
         var (configuration, warnings) = try parser.finish()
         warnings += try configuration.identify(as: id)

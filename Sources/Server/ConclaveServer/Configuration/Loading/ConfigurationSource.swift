@@ -7,8 +7,6 @@ import ConclaveCore
 /// In descending order of precedence, values come from `CONCLAVE_CFG_…` variables, the file (or `ZOO_…` variables if
 /// there is no file), Java options, and the defaults.
 package struct ConfigurationSource: Sendable {
-    private typealias Assignment = ServerEnvironment.Assignment
-
     private let file: String?
     private let environment: ServerEnvironment
     private let javaOptions: JavaOptions
@@ -49,10 +47,11 @@ package struct ConfigurationSource: Sendable {
         }
         // An ensemble member gets this warning later, once its id and its client address are known.
         if configuration.ensemble == nil, HostText.isLoopback(configuration.clientAddress),
-            parser.line(of: "clientPortAddress") == 0, configuration.security.secureAddress == nil
+            !parser.isSet("clientPortAddress"), configuration.security.secureAddress == nil
         {
-            let line = parser.line(of: configuration.hasPlainPort ? "clientPort" : "secureClientPort")
-            found.append("\(parser.reader.place(line)): \(ServerConfiguration.onlyLocal(configuration.clientAddress))")
+            let origin = parser.origin(of: configuration.hasPlainPort ? "clientPort" : "secureClientPort")
+            found.append(
+                "\(parser.reader.place(origin)): \(ServerConfiguration.onlyLocal(configuration.clientAddress))")
         }
         let declared = configuration.ensemble?.configuration
         let newID = try identify(&configuration, warnings: &found)
@@ -73,7 +72,9 @@ package struct ConfigurationSource: Sendable {
         return try ServerConfiguration.read(folder + "/zoo.cfg") == nil ? nil : folder + "/zoo.cfg"
     }
 
-    private func parser(_ path: String?, _ assignments: [Assignment]) throws(ZooKeeperError) -> ConfigurationParser {
+    private func parser(_ path: String?, _ assignments: [ConfigurationEntry]) throws(ZooKeeperError)
+        -> ConfigurationParser
+    {
         var parser = ConfigurationParser(file: path ?? "environment")
         if isImage { parser.configuration.clientAddress = "0.0.0.0" }
         if let path {
@@ -83,10 +84,11 @@ package struct ConfigurationSource: Sendable {
         let all = (path == nil ? defaults(beside: assignments) : []) + assignments
         let last = Dictionary(all.enumerated().map { ($1.key, $0) }) { $1 }
         for (index, assignment) in all.enumerated() where last[assignment.key] == index {
-            // Use line numbers that collide neither with a real file nor with the Java options.
-            let line = 4 * ConfigurationFiles.sizeLimit + index
-            parser.reader.origins[line] = assignment.origin
-            try parser.take(Properties.Entry(key: assignment.key, value: assignment.value, line: line))
+            try parser.take(assignment)
+        }
+        for (key, entry) in environment.nearMisses(withImageVariables: file == nil) {
+            let reason = "unknown variable; did you mean \(ServerEnvironment.variable(for: key.name))?"
+            parser.reader.noteIneffective(entry, meaning: key, because: reason)
         }
         if let dynamic = parser.dynamicFile?.path {
             try parser.takeDynamic(Self.properties(dynamic), version: DynamicFile.version(ofFileNamed: dynamic))
@@ -102,16 +104,16 @@ package struct ConfigurationSource: Sendable {
     }
 
     /// Returns the entries that set the default client port, unless the variables configure one.
-    private func defaults(beside assignments: [Assignment]) -> [Assignment] {
+    private func defaults(beside assignments: [ConfigurationEntry]) -> [ConfigurationEntry] {
         let keys = assignments.map(\.key)
         if keys.contains(where: { $0.hasPrefix("server.") || $0 == "dynamicConfigFile" }) { return [] }
         let hasPort = keys.contains("clientPort")
         if isImage {
             let line = "localhost:2888:3888" + (hasPort ? "" : ";2181")
-            return [Assignment(origin: "ZOO_SERVERS", key: "server.1", value: line)]
+            return [ConfigurationEntry(key: "server.1", value: line, origin: .variable("ZOO_SERVERS"))]
         }
         if hasPort || keys.contains("secureClientPort") { return [] }
-        return [Assignment(origin: "environment", key: "clientPort", value: "2181")]
+        return [ConfigurationEntry(key: "clientPort", value: "2181", origin: .variable("environment"))]
     }
 
     /// Determines this server's id.
@@ -168,7 +170,7 @@ package struct ConfigurationSource: Sendable {
         guard let bytes = try ServerConfiguration.read(path) else { return nil }
         var file = DynamicFile(file: path)
         try file.take(ServerConfiguration.properties(of: path, bytes), versionIsAllowed: true)
-        guard !file.list.servers.isEmpty else { throw file.reader.error(at: 0, "names no server (server.N)") }
+        guard !file.list.servers.isEmpty else { throw file.reader.error(at: nil, "names no server (server.N)") }
         return try file.list.configuration(file.reader)
     }
 

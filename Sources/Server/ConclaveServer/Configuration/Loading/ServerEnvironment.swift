@@ -13,13 +13,6 @@ import ConclaveCore
 /// - Source: `Dockerfile` and `docker-entrypoint.sh` of 31z4/zookeeper-docker 3.9, for the names and defaults of
 ///   `ZOO_…`.
 struct ServerEnvironment: Sendable {
-    /// A key and its value, with the name of the variable that set it.
-    struct Assignment: Equatable {
-        let origin: String
-        let key: String
-        let value: String
-    }
-
     static let prefix = "CONCLAVE_CFG_"
     static let idVariable = "CONCLAVE_MY_ID"
 
@@ -39,7 +32,7 @@ struct ServerEnvironment: Sendable {
     /// The prefixes of keys that end in a number or name chosen by the user.
     private static let families = ["server.", "group.", "weight.", "authProvider.", "superUser."]
     private static let keys = ConfigurationKey.all.map(\.name).filter { !$0.hasSuffix(".") }
-    private static let keysByLetters = Dictionary(keys.map { (letters(of: $0), $0) }) { first, _ in first }
+    private static let keysByLetters = Dictionary(keys.map { (NearMiss.letters(of: $0), $0) }) { first, _ in first }
 
     private let variables: [String: String]
 
@@ -56,36 +49,53 @@ struct ServerEnvironment: Sendable {
     /// Returns the settings given by `CONCLAVE_CFG_…` variables.
     ///
     /// - Throws: `.badConfiguration` if two spellings give one key different values.
-    func overrides(warnings: inout [String]) throws(ZooKeeperError) -> [Assignment] {
-        var found: [String: Assignment] = [:]
+    func overrides(warnings: inout [String]) throws(ZooKeeperError) -> [ConfigurationEntry] {
+        var found: [(name: String, entry: ConfigurationEntry)] = []
         for name in ownNames where name != Self.idVariable {
             let rest = String(name.dropFirst(Self.prefix.count))
             guard let key = Self.key(named: rest), let value = variables[name] else {
-                let meant = NearestName.suggestion(for: Self.letters(of: rest), among: Self.keysByLetters.keys)
+                let meant = NearestName.suggestion(for: NearMiss.letters(of: rest), among: Self.keysByLetters.keys)
                 let hint = meant.flatMap { Self.keysByLetters[$0] }.map(Self.hint)
                 warnings.append("unknown variable \(name) has no effect\(hint ?? "")")
                 continue
             }
             // Trim the value, because a secret that was created from a file often ends in a newline.
-            let assignment = Assignment(origin: name, key: key, value: String(value[...].trimmed))
-            if let other = found.updateValue(assignment, forKey: key), other.value != assignment.value {
-                throw ZooKeeperError(.badConfiguration, message: "\(other.origin) and \(name) both set \(key)")
+            let entry = ConfigurationEntry(key: key, value: String(value[...].trimmed), origin: .variable(name))
+            if let other = found.first(where: { $0.entry.key == key && $0.entry.value != entry.value }) {
+                throw ZooKeeperError(.badConfiguration, message: "\(other.name) and \(name) both set \(key)")
             }
+            found.append((name, entry))
         }
-        return found.values.sorted { $0.origin < $1.origin }
+        return found.map(\.entry)
+    }
+
+    /// Returns the variables that set no key but look like a key that protects the server, each with that key.
+    ///
+    /// - Parameter withImageVariables: whether the variables that begin with `ZOO_` are meant for this server.
+    func nearMisses(withImageVariables: Bool) -> [(key: ConfigurationKey, entry: ConfigurationEntry)] {
+        let starts = withImageVariables ? ["CONCLAVE_", "ZOO_"] : ["CONCLAVE_"]
+        return variables.sorted { $0.key < $1.key }.compactMap { name, value in
+            guard let start = starts.first(where: name.uppercased().hasPrefix) else { return nil }
+            if name.hasPrefix(Self.prefix), Self.key(named: String(name.dropFirst(Self.prefix.count))) != nil {
+                return nil
+            }
+            let rest = String(name.dropFirst(start.count))
+            guard let key = NearMiss.key(meantByForeign: name) ?? NearMiss.key(meantByForeign: rest) else { return nil }
+            return (key, ConfigurationEntry(key: key.name, value: value, origin: .variable(name)))
+        }
     }
 
     /// Returns the entries of the `zoo.cfg` that Apache's official image would generate, except for its default server
     /// list.
-    func imageFile() throws(ZooKeeperError) -> [Assignment] {
+    func imageFile() throws(ZooKeeperError) -> [ConfigurationEntry] {
         var all = Self.imageKeys.compactMap { variable, key, standard in
             (variables[variable] ?? standard).map {
-                Assignment(origin: variable, key: key, value: String($0[...].trimmed))
+                ConfigurationEntry(key: key, value: String($0[...].trimmed), origin: .variable(variable))
             }
         }
         // A StatefulSet has volumes of a fixed size, which the official image's default of never purging would fill.
-        if variables[Self.idVariable] == "ordinal" {
-            all.removeAll { $0.key == "autopurge.purgeInterval" && variables[$0.origin] == nil }
+        if variables[Self.idVariable] == "ordinal", variables["ZOO_AUTOPURGE_PURGEINTERVAL"] == nil {
+            all.removeAll { $0.key == "autopurge.purgeInterval" }
         }
         for name in Self.imageLists {
             let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)
@@ -97,7 +107,7 @@ struct ServerEnvironment: Sendable {
             }
             let text = words.joined(separator: "\n")
             all += try ServerConfiguration.properties(of: name, Array(text.utf8)).entries.map {
-                Assignment(origin: name, key: $0.key, value: $0.value)
+                ConfigurationEntry(key: $0.key, value: $0.value, origin: .variable(name))
             }
         }
         // Falling back to the default server list would make each replica run standalone, so refuse to start.
@@ -150,20 +160,16 @@ struct ServerEnvironment: Sendable {
         return name
     }
 
-    private static func hint(_ key: String) -> String {
-        "\(ConfigurationKey.consequence(without: key)); did you mean \(variable(for: key))?"
-    }
+    private static func hint(_ key: String) -> String { "; did you mean \(variable(for: key))?" }
 
     private static func key(named name: String) -> String? {
-        let name = letters(of: name)
-        if let key = keysByLetters[name] ?? keysByLetters[String(name.trimmingPrefix("ZOOKEEPER"))] { return key }
-        guard let family = families.first(where: { name.hasPrefix(letters(of: $0)) }) else { return nil }
+        let name = NearMiss.letters(of: name)
+        if let key = keysByLetters[name] ?? keysByLetters[String(name.trimmingPrefix("zookeeper"))] { return key }
+        guard let family = families.first(where: { name.hasPrefix(NearMiss.letters(of: $0)) }) else { return nil }
         let rest = name.dropFirst(family.count - 1)
         guard !rest.isEmpty, !ServerList.contains(key: family) || Int64(rest) != nil else { return nil }
-        return family + rest.lowercased()
+        return family + rest
     }
-
-    private static func letters(of name: String) -> String { name.filter { $0.isLetter || $0.isNumber }.uppercased() }
 
     /// Returns whether Kubernetes generated this variable for a Service, such as `ZOO_SERVICE_HOST`, `ZOO_PORT=tcp://…`
     /// or `ZOO_PORT_2181_TCP_ADDR`.

@@ -1,0 +1,205 @@
+import ConclaveCore
+import ConclaveSystem
+import TestLanes
+import Testing
+
+@testable import ConclaveServer
+
+@Suite("Settings that protect a server", .aside)
+final class ProtectionTests {
+    enum Source: CaseIterable { case file, variable, imageVariable, javaOption, program }
+
+    private static let protectingKeys = ConfigurationKey.all.filter { $0.protection != nil }
+    /// The settings of an ensemble's only member, to which every protecting key applies.
+    private static let member = [
+        "standaloneEnabled": "false", "initLimit": "5", "syncLimit": "2", "server.1": "127.0.0.1:2:3;4",
+    ]
+
+    private let folder: TemporaryDirectory
+
+    init() throws { folder = try TemporaryDirectory(prefix: "conclave-protection") }
+    deinit { folder.remove() }
+
+    /// Loads a member's configuration whose file begins with `line`. Returns the error's message, or `nil`.
+    private func refusal(line: String = "", _ variables: [String: String] = [:]) throws -> String? {
+        let lines = ["# A byte order mark in the first line would be removed.", line, "dataDir=" + folder.path]
+        let text = (lines + Self.member.map { "\($0)=\($1)" }).joined(separator: "\n")
+        try AtomicFile.write(Array(text.utf8), to: folder.path + "/zoo.cfg")
+        return refusal(file: folder.path + "/zoo.cfg", variables)
+    }
+
+    private func refusal(file: String?, _ variables: [String: String]) -> String? {
+        let source = ConfigurationSource(file: file, environment: variables.merging(["CONCLAVE_MY_ID": "1"]) { $1 })
+        var warnings: [String] = []
+        do { _ = try source.load(warnings: &warnings) } catch { return error.message }
+        return nil
+    }
+
+    /// Gives a member one more setting. Returns the error's message, and the place that such a message must name.
+    private func refusal(_ name: String, _ value: String, from source: Source) throws -> (String?, place: String) {
+        switch source {
+        case .file: return (try refusal(line: "\(name)=\(value)"), folder.path + "/zoo.cfg:2")
+        case .variable:
+            let variable = ServerEnvironment.variable(for: name)
+            return (try refusal([variable: value]), variable)
+        case .imageVariable:
+            let lines = (Self.member.map { "\($0)=\($1)" } + ["\(name)=\(value)"]).joined(separator: " ")
+            return (refusal(file: nil, ["ZOO_DATA_DIR": folder.path, "ZOO_CFG_EXTRA": lines]), "ZOO_CFG_EXTRA")
+        case .javaOption: return (try refusal(["JVMFLAGS": "-Xmx1g -Dzookeeper.\(name)=\(value)"]), "JVMFLAGS")
+        case .program:
+            do {
+                _ = try ServerConfiguration.parse(
+                    settings: Self.member.merging([name: value]) { $1 }, origin: "serverSettings",
+                    dataDirectory: folder.path, id: ServerID(rawValue: 1))
+            } catch {
+                return (error.message, "serverSettings")
+            }
+            return (nil, "serverSettings")
+        }
+    }
+
+    /// A value that asks for the key's protection. No message may repeat the one for keys that take any text.
+    private static func request(for key: ConfigurationKey) -> String {
+        key.protection?.request == .on ? "true" : key.protection?.request == .off ? "false" : "hush"
+    }
+
+    /// Returns misspellings of a name. The first three also change the name of its variable.
+    private static func slips(of name: String) -> [String] {
+        let typos = [String(name.dropLast()), name + "d", String(name.prefix(1)) + name]
+        let forms = [name.uppercased(), name.replacing(".", with: "_") + "_", "\"\(name)\"", name + "\u{FEFF}"]
+        return typos + forms + ["\u{200B}" + name, "-Dzookeeper." + name]
+    }
+
+    @Test("Every kind of misspelling is recognised in every protecting key")
+    func misspellings() {
+        for key in Self.protectingKeys {
+            for slip in Self.slips(of: key.name) + ["zookeper." + key.name] {
+                #expect(NearMiss.key(meantBy: slip)?.name == key.name, "\(slip)")
+            }
+        }
+    }
+
+    @Test("Every misspelt protecting key stops the start, and the error names its place", arguments: Source.allCases)
+    func misspeltKeys(source: Source) throws {
+        #expect(try refusal("snapCount", "100", from: source).0 == nil)
+        for (index, key) in Self.protectingKeys.enumerated() {
+            // The keys take the kinds of misspelling in turn, because a debug build needs minutes for all pairs.
+            let slips = Self.slips(of: key.name)
+            let slip = slips[index % (source == .variable ? 3 : slips.count)]
+            let (message, place) = try refusal(slip, Self.request(for: key), from: source)
+            #expect(message?.hasPrefix(place + ": ") == true, "\(slip): \(message ?? "the server starts")")
+            #expect(message?.contains("hush") != true)
+            guard source != .program else { continue }
+            let meant = source == .variable ? ServerEnvironment.variable(for: key.name) : key.name
+            #expect(message?.contains("did you mean \(meant)?") == true, "\(slip): \(message ?? "")")
+        }
+    }
+
+    @Test("Every protecting switch with an unreadable value stops the start", arguments: Source.allCases)
+    func unreadableValues(source: Source) throws {
+        for key in Self.protectingKeys where key.protection?.request == .on {
+            var values = ["yes", "1", "ture", "true;"]
+            // The keys that Apache's server reads from the file lose their quotes and comments, and then take effect.
+            if key.reading == .property { values += ["\"true\"", "true#since-March"] }
+            if source != .variable { values.append("") }
+            for value in values {
+                let (message, place) = try refusal(key.name, value, from: source)
+                #expect(
+                    message?.hasPrefix(place + ": ") == true && message?.contains(key.name) == true,
+                    "\(key.name)=\(value): \(message ?? "the server starts")")
+            }
+        }
+    }
+
+    @Test("A Java option for a protecting key that works only in the file stops the start")
+    func fileKeysAsJavaOptions() throws {
+        for key in Self.protectingKeys where key.reading == .file {
+            let message = try refusal(key.name, Self.request(for: key), from: .javaOption).0
+            #expect(message?.contains("\(key.name) works only in the file") == true, "\(key.name)")
+        }
+    }
+
+    @Test(
+        "A line that hides a protecting setting from the parser stops the start",
+        arguments: [
+            "enforce.auth.enabled=true # since March", "export audit.enable=true", "- audit.enable = true",
+            "\"audit.enable=true\"", "enforce auth enabled=true", "audit.enable;true", "audit.enable\u{A0}=\u{A0}true",
+            "snapCount=100 audit.enable=true", "4lw.commands.whitelist=stat,\\\naudit.enable=true", "enforce.auth=true",
+            "openNodes=refuse", "sslQuorumEnabled=true", "quorum.auth.enabled=true", "requireClientSASLAuth=true",
+            "zookeeper.sslQuorum=yes", "zookeeper.secureClientPort=2281 # TLS", "CONCLAVE_CFG_AUDIT_ENABLE=true",
+        ])
+    func hiddenSettings(line: String) throws {
+        #expect(try refusal(line: line)?.hasPrefix(folder.path + "/zoo.cfg:2: ") == true)
+    }
+
+    @Test(
+        "A protecting variable or Java option with a wrong prefix stops the start",
+        arguments: [
+            ("CONCLAVE_AUDIT_ENABLE", "true"), ("conclave_cfg_audit_enable", "true"), ("CONCLAVE_OPEN_NODES", "refuse"),
+            ("CONCLAVE_CFG_OPEN_NODES", "refuse"), ("CONCLAVE_CGF_ENFORCE_AUTH_ENABLED", "true"),
+            ("JVMFLAGS", "\u{2013}Dzookeeper.audit.enable=true"), ("JVMFLAGS", "-D zookeeper.audit.enable=true"),
+            ("JVMFLAGS", "-Dzk.audit.enable=true"),
+            ("JVMFLAGS", "-Dzookeeper.snapCount=5-Dzookeeper.audit.enable=true"),
+        ])
+    func wrongPrefixes(variable: String, value: String) throws {
+        #expect(try refusal([variable: value])?.hasPrefix(variable + ": ") == true)
+    }
+
+    @Test(
+        "A faulty line that asks for no protection does not stop the start",
+        arguments: [
+            "enforce.auth.enabled=no", "enforce.auth.enabled=false # not yet", "enforce.auth.enable=false",
+            "admin.restore.enable=true", "admin.restore.enabled=no", "conclave.opennodes=allow",
+            "; audit.enable=true", "//audit.enable=true", "\u{FEFF}# audit.enable=true",
+            "snapCount=100 # later: audit.enable=true", "ssl.quorum.cert=1", "conclave.test=1", "logFile=/var/log/zk",
+            "superUsers=bob", "requireClientAuthScheme=sasl",
+        ])
+    func harmlessLines(line: String) throws { #expect(try refusal(line: line) == nil) }
+
+    @Test("Variables and Java options that are meant for other programs do not stop the start")
+    func otherPrograms() throws {
+        let options =
+            "-Dranger.audit.enable=true -Dconsole=true -Dcom.sun.management.jmxremote.ssl.need.client.auth=true"
+        let variables = [
+            "JVMFLAGS": options, "CONCLAVE_USER": "bob", "CONCLAVE_AUTH": "a:b", "ZOO_AUDIT_ENABLE": "true",
+        ]
+        #expect(try refusal(variables) == nil)
+    }
+
+    @Test("A standalone server starts although a key for the connections between servers is misspelt")
+    func standalone() throws {
+        let parsed = try ServerConfiguration.parse(text: "dataDir=/d\nclientPort=1\nsslquorum=true", file: "zoo.cfg")
+        #expect(parsed.warnings == ["zoo.cfg:3: unknown key sslquorum has no effect; did you mean sslQuorum?"])
+    }
+
+    @Test("No other key, and no property of Apache's that Conclave lacks, is taken for a protecting key")
+    func otherKeys() throws {
+        let others = ConfigurationKey.all.filter { $0.protection == nil }.map { $0.name.uppercased() }
+        for name in others + ConfigurationKey.misnamed.keys { #expect(NearMiss.key(meantBy: name) == nil, "\(name)") }
+        for name in Self.apachesOtherProperties.split(whereSeparator: \.isWhitespace) {
+            #expect(try refusal(line: "\(name)=true") == nil)
+            #expect(try refusal(["JVMFLAGS": "-Dzookeeper.\(name)=true"]) == nil)
+        }
+    }
+
+    @Test("Every switch for security is marked as protecting, unless false is its default and its stricter value")
+    func marks() {
+        let unmarked = ConfigurationKey.securitySections.flatMap(\.keys).filter { key in
+            key.protection == nil && key.standard == "`false`"
+        }
+        #expect(
+            unmarked.map(\.name) == [
+                "allowSaslFailedClients", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal",
+            ])
+    }
+
+    /// The properties that the master branch of Apache ZooKeeper or its start scripts use, and its guide leaves out.
+    private static let apachesOtherProperties = """
+        client.secure clientCnxnSocket controllerPort disableAutoWatchReset hostProvider.dnsSrvRefreshIntervalSeconds
+        intBufferStartingSizeBytes jmx.log4j.disable kerberos.minReLoginTimeMs kinit log.dir log.file log.threshold
+        root.logger pathStats.enabled pathStats.maxDepth request.timeout requireKerberosConfig sasl.client
+        sasl.client.allowReverseDnsLookup sasl.client.canonicalize.hostname sasl.client.username sasl.clientconfig
+        shuffleDnsResponse metricsProvider.ssl.keyStore.location metricsProvider.ssl.need.client.auth
+        metricsProvider.ssl.enabledProtocols metricsProvider.ssl.ciphersuites metricsProvider.httpsPort
+        """
+}

@@ -213,7 +213,7 @@ let package = Package(
             name: "TestFixtures",
             dependencies: [
                 "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
-                "TestLanes",
+                "TestLanes", "CConclavePlatform",
             ], path: "Tests/Support/TestFixtures",
             swiftSettings: strict),
         .target(

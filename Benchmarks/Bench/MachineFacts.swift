@@ -26,7 +26,7 @@ enum MachineFacts {
     /// The commit of the sources, as far as git(1) tells.
     static var commit: String {
         let words = ["describe", "--always", "--dirty"]
-        let folder = ProcessEnvironment.executable.map { URL(fileURLWithPath: $0).deletingLastPathComponent().path() }
+        let folder = ProcessEnvironment.executable.map { URL(fileURLWithPath: $0).deletingLastPathComponent().path }
         return output(of: ["git"] + words) ?? folder.flatMap { output(of: ["git", "-C", $0] + words) } ?? "unknown"
     }
 

@@ -13,7 +13,7 @@ struct Measuring {
     }
 
     func run() async throws -> Results {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-bench-\(getpid())").path()
+        let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-bench-\(getpid())").path
         let hosts = arguments.hosts
         try Signals.handle([.interrupt, .terminate, .hangUp]) { signal in
             Progress.end()

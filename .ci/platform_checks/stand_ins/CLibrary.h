@@ -44,6 +44,7 @@
 
 #if defined(__APPLE__)
 #include <mach/mach_time.h>
+#include <malloc/malloc.h>
 #include <sys/event.h>
 #include <sys/proc.h>
 #include <sys/sysctl.h>

@@ -136,7 +136,7 @@ struct LiveHistoryTests {
     func backup() async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+            let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
             defer { try? FileManager.default.removeItem(atPath: file) }
             let options = ConfigurationOptions<Limits>(backupFile: file)
             let first = SharedConfiguration<Limits>(client, at: live.path, options: options)

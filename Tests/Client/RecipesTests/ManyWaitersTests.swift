@@ -125,16 +125,16 @@ struct ManyWaitersTests {
         // By and by, so that what passes when they come is not taken for what stays.
         var used: [Int] = []
         for gathered in stride(from: 0, to: 1_000, by: 10) {
-            if gathered % 250 == 50 { used.append(residentBytes()) }
+            if gathered % 250 == 50 { used.append(liveHeapBytes()) }
             _ = try await crowd.gather(10, with: client) { _ in
                 let release = try await acquire(client)
                 grants.change { $0.append(release) }
             }
         }
-        used.append(residentBytes())
+        used.append(liveHeapBytes())
         // Between 50 and 300, and between 800 and 1,000.
         let (early, late) = ((used[1] - used[0]) / 250, (used[4] - used[3]) / 200)
-        #expect(late < 2 * early + 4_096, "\(early) bytes each, later \(late)")
+        #expect(early > 0 && late < 2 * early, "\(early) bytes each, later \(late)")
 
         let looks = crowd.lists.value
         #expect(looks <= 30)
@@ -147,11 +147,4 @@ struct ManyWaitersTests {
         }
         await server.stop()
     }
-}
-
-/// What this process has in memory; 0 where that is not known.
-private func residentBytes() -> Int {
-    guard let text = try? String(contentsOfFile: "/proc/self/statm", encoding: .utf8) else { return 0 }
-    let words = text.split(separator: " ")
-    return words.count > 1 ? (Int(words[1]) ?? 0) * 4_096 : 0
 }

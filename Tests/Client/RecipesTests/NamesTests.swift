@@ -48,7 +48,7 @@ struct NamesTests {
             #"^public (?:final )?(?:struct|enum|class|protocol) (\w+)"#, as: (Substring, Substring).self)
         var missing: [Substring] = []
         for folder in ["Sources/Base/ConclaveCore", "Sources/Client/ConclaveClient", "Recipes"] {
-            let files = FileManager.default.enumerator(atPath: top.appending(path: folder).path())
+            let files = FileManager.default.enumerator(atPath: top.appending(path: folder).path)
             for case let file as String in try #require(files) where file.hasSuffix(".swift") {
                 let text = try String(contentsOf: top.appending(path: folder + "/" + file), encoding: .utf8)
                 for line in text.split(separator: "\n") {

@@ -92,7 +92,7 @@ import Testing
         #expect(sleeper.signal(.terminate))
         #expect(await sleeper.wait() == .signalled(.terminate))
         #expect(await sleeper.wait() == .signalled(.terminate), "a second wait")
-        let error = #expect(throws: SystemError.self) { _ = try ChildProcess(["no-such-program-anywhere"]) }
+        let error = #expect(throws: SystemError.self) { _ = try ChildProcess(["/no-such-folder/program"]) }
         #expect(error?.errno == .notFound)
         #expect(throws: SystemError.self) { _ = try ChildProcess([]) }
     }

@@ -51,6 +51,8 @@ final class Folder: Sendable {
     @discardableResult
     func write(_ name: String, _ text: String, mode: UInt16 = 0o600) throws -> String {
         try PrivateFile.write(text, to: "\(path)/\(name)", mode: mode)
+        // The umask may have removed permissions.
+        try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: "\(path)/\(name)")
         return "\(path)/\(name)"
     }
 

@@ -14,9 +14,9 @@ import Testing
 
     init() throws {
         var pages: [String: String] = [:]
-        var names = try FileManager.default.contentsOfDirectory(atPath: top.path())
+        var names = try FileManager.default.contentsOfDirectory(atPath: top.path)
         for folder in ["docs", "Sources", "Recipes", "Benchmarks", "Tests"] {
-            let below = FileManager.default.enumerator(atPath: top.appending(path: folder).path())
+            let below = FileManager.default.enumerator(atPath: top.appending(path: folder).path)
             while let name = below?.nextObject() as? String {
                 // The build folder of a package within this one.
                 if name.hasSuffix(".build") { below?.skipDescendants() }
@@ -40,7 +40,7 @@ import Testing
                 if target.contains("://") || target.hasPrefix("doc:") || target.hasPrefix("mailto:") { continue }
                 let parts = target.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
                 let page = parts[0].isEmpty ? name : path(of: String(parts[0]), from: name)
-                #expect(FileManager.default.fileExists(atPath: top.appending(path: page).path()), "\(name): \(target)")
+                #expect(FileManager.default.fileExists(atPath: top.appending(path: page).path), "\(name): \(target)")
                 guard parts.count == 2, let text = pages[page] else { continue }
                 #expect(anchors(of: text).contains(String(parts[1])), "\(name): \(target)")
             }

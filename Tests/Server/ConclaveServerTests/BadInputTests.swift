@@ -1,6 +1,5 @@
 import ConclaveCore
 import ConclaveServer
-import ConclaveSystem
 import ConclaveWire
 import Foundation
 import TestFixtures
@@ -130,16 +129,23 @@ import Testing
     }
 
     @Test("A client that asks for much and reads nothing is held back; the others are served")
-    func neverReads() async throws {
+    func neverReads() async {
+        // The memory is measured in a process that runs no other test. Swift Testing blocks a thread until it ends.
+        _ = await withTaskExecutorPreference(OwnThread()) {
+            await #expect(processExitsWith: .success) { try await BadInputTests().serveClientThatNeverReads() }
+        }
+    }
+
+    private func serveClientThatNeverReads() async throws {
         try await withServer { server, bystander in
             try bystander.create("/big", [UInt8](repeating: 1, count: 900_000))
-            let before = ProcessStatistics.current().residentBytes ?? 0
+            let before = liveHeapBytes()
             let greedy = try RawClient.connected(port: server.port)
             var request = ByteWriter()
             for xid in 1...500 { request.writeRequestFrame(xid: Int32(xid), .getData(path: "/big", watch: false)) }
             try greedy.send(request.bytes)
             for _ in 0..<50 { #expect(try bystander.data(at: "/bystander") == [7]) }
-            let grown = (ProcessStatistics.current().residentBytes ?? 0) - before
+            let grown = liveHeapBytes() - before
             #expect(grown < 64 << 20, "grew by \(grown) bytes")
             // Once it reads, it gets everything, in order.
             for xid in 1...500 {
@@ -170,7 +176,7 @@ import Testing
 
     @Test("More connections from one address than allowed are closed; the allowed ones go on")
     func connectionsPerAddress() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         configuration.maximumConnectionsPerAddress = 2

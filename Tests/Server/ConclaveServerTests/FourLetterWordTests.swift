@@ -44,7 +44,7 @@ import Testing
 
     @Test("Words outside of the whitelist are refused by name, srvr never")
     func whitelist() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         configuration.fourLetterWords = .only(["ruok"])

@@ -9,7 +9,7 @@ import Testing
 
 @Suite(.live) struct LifecycleTests {
     private let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)")
-        .path()
+        .path
 
     private func configuration(port: Int = 0) -> ServerConfiguration {
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)

@@ -50,7 +50,7 @@ struct LocalQuorumTests {
 
     @Test("A given data directory stays, and the next quorum goes on with what is in it")
     func givenDirectory() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await withQuorum(servers: 2, dataDirectory: directory) { quorum in
             try await withZooKeeperClient(connectedTo: quorum.connectString) { _ = try await $0.create("/kept") }
@@ -66,7 +66,7 @@ struct LocalQuorumTests {
 
     @Test("A start on files that cannot heal fails, and says what to do")
     func cannotHeal() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await withQuorum(servers: 2, dataDirectory: directory) { _ in }
         try FileManager.default.removeItem(atPath: directory + "/2/version-2/currentEpoch")

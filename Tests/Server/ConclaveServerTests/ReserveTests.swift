@@ -34,7 +34,7 @@ struct ReserveTests {
 
     @Test("A snapshot for which there is no room waits, the server writes on, and says so once a minute")
     func fullDisk() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         configuration.snapshotEvery = 20

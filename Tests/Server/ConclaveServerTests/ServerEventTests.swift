@@ -38,7 +38,7 @@ struct ServerEventTests {
 
     @Test("A server that stands alone tells of snapshots, slow syncs and clients that it refuses")
     func alone() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let heard = Heard<ServerEvent>()
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)

@@ -13,7 +13,7 @@ package struct LiveServer: SuiteTrait, TestScoping {
         if let servers = ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] {
             return try await Self.$servers.withValue(servers) { try await function() }
         }
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         // A container that goes away in the middle of a test costs requests where requests are counted.

@@ -86,7 +86,7 @@ struct ReportTests {
         let folder = FileManager.default.temporaryDirectory.appending(path: "benchmark-tests-\(UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
-        let path = folder.appending(path: "results.json").path()
+        let path = folder.appending(path: "results.json").path
         try Self.results().write(to: path)
         #expect(try Results.read(path).figures.map(\.values) == Self.results().figures.map(\.values))
         try "{}".write(toFile: path, atomically: true, encoding: .utf8)
@@ -96,7 +96,7 @@ struct ReportTests {
 
     @Test("Space that a log has reserved and not used does not count", arguments: [0, 1, 3_000_000])
     func logVolume(used: Int) throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "benchmark-tests-\(UUID())").path()
+        let folder = FileManager.default.temporaryDirectory.appending(path: "benchmark-tests-\(UUID())").path
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
         var bytes = Data(count: 4_194_304)

@@ -18,7 +18,7 @@ struct CompletionTests {
         static let installed: [Shell] = drivers.compactMap { name, driver in
             let folders = ["/bin", "/usr/bin", "/usr/local/bin", "/opt/homebrew/bin"]
             let program = folders.map { URL(filePath: $0).appending(path: name) }
-                .first { FileManager.default.isExecutableFile(atPath: $0.path()) }
+                .first { FileManager.default.isExecutableFile(atPath: $0.path) }
             return program.map { Shell(name: name, program: $0, driver: driver) }
         }
 
@@ -52,7 +52,7 @@ struct CompletionTests {
                     done
                 }
                 _normal() { offer true }
-                _files() { offer /etc/hosts }
+                _files() { offer * }
                 _message() { : }
                 offer() {
                     local word
@@ -97,8 +97,8 @@ struct CompletionTests {
                 .write(to: input, atomically: true, encoding: .utf8)
             let process = Process()
             process.executableURL = program
-            process.arguments = [file.path()]
-            process.environment = ["PATH": "/usr/bin:/bin", "HOME": folder.path()]
+            process.arguments = [file.path]
+            process.environment = ["PATH": "/usr/bin:/bin", "HOME": folder.path]
             process.currentDirectoryURL = folder
             process.standardInput = try FileHandle(forReadingFrom: input)
             return try await process.runForOutput().split(separator: "\n", omittingEmptySubsequences: false)
@@ -119,7 +119,8 @@ struct CompletionTests {
             ("counter -s host g", ["get"]), ("counter --server get ", ["add", "compare", "get", "set", "watch"]),
             ("shell getA", ["getAcl", "getAllChildrenNumber"]),
             ("completion f", ["fish"]), ("lock /a --timeout ", []), ("nonsense ", []),
-            ("log /etc/hosts", ["/etc/hosts"]),
+            // The shell runs in the folder that holds its script.
+            ("log scr", ["script"]),
         ]
         let lines = expected.map { $0.line.split(separator: " ", omittingEmptySubsequences: false).map(String.init) }
         let found = try await shell.offers(lines, tool: "conclave", commands: commands)

@@ -79,7 +79,7 @@ struct DeadToolTests {
             let (started, asked, finished) = (StartMark(), StartMark(), StartMark())
             defer { for mark in [started, asked, finished] { mark.remove() } }
             let child =
-                "(trap \"\(asked.command)\" TERM; \(started.command) until test -e \(finished.path); do sleep 0.01; done) &"
+                "(trap \"\(asked.command)\" TERM; \(started.command) until test -e '\(finished.path)'; do sleep 0.01; done) &"
             let holder = try await Holder(server, ["lock", "/h", "--grace", "1h"], script: child)
             try await started.wait()
             holder.tool.signal(.kill)
@@ -115,7 +115,7 @@ struct DeadToolTests {
         try await withServer { server in
             let mark = StartMark()
             defer { mark.remove() }
-            let script = "setsid sh -c 'echo $$ > \(mark.path); exec sleep 60' &"
+            let script = "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 60' &"
             let holder = try await Holder(server, ["lock", "/h"], script: script)
             let daemon = try await mark.number()
             defer { kill(daemon, SIGKILL) }
@@ -143,8 +143,8 @@ struct DeadToolTests {
             defer { for mark in [workerMark, daemonMark] { mark.remove() } }
             // `timeout` gives the worker a process group of its own.
             let script = """
-                timeout 60 sh -c 'echo $$ > \(workerMark.path); exec sleep 60' &
-                setsid sh -c 'echo $$ > \(daemonMark.path); exec sleep 60' &
+                timeout 60 sh -c 'echo $$ > "\(workerMark.path)"; exec sleep 60' &
+                setsid sh -c 'echo $$ > "\(daemonMark.path)"; exec sleep 60' &
                 """
             let holder = try await Holder(server, words, script: script)
             let (worker, daemon) = (try await workerMark.number(), try await daemonMark.number())

@@ -165,7 +165,7 @@ struct JobToolTests {
             }
             // The command ends by the signal at once, its child only when the test allows it.
             let child =
-                "trap 'while ! test -e \(finished.path); do sleep 0.01; done; exit' TERM; \(started.command) while :; do sleep 0.01; done"
+                "trap 'while ! test -e \"\(finished.path)\"; do sleep 0.01; done; exit' TERM; \(started.command) while :; do sleep 0.01; done"
             let tool = try start(server, ["lock", "/l", "--", "sh", "-c", "sh -c \"$0\"; echo no", child])
             try await started.wait()
             tool.signal(.terminate)
@@ -203,7 +203,7 @@ struct JobToolTests {
             let finished = StartMark()
             defer { finished.remove() }
             let script =
-                "kill -HUP $$; \(started.command) while ! test -e \(finished.path); do sleep 0.01; done; exit 7"
+                "kill -HUP $$; \(started.command) while ! test -e '\(finished.path)'; do sleep 0.01; done; exit 7"
             let tool = try start(
                 server, ["lock", "/l", "--", "sh", "-c", script], by: ["sh", "-c", "trap '' HUP; exec \"$@\"", "sh"])
             try await started.wait()
@@ -221,8 +221,8 @@ struct JobToolTests {
             let log = StartMark()
             defer { log.remove() }
             let script = """
-                for i in 1 2 3; do '\(tool)' lock /l -- sh -c 'echo $0 >> \(log.path); exec sleep 60' $i; done
-                echo finished >> \(log.path)
+                for i in 1 2 3; do '\(tool)' lock /l -- sh -c 'echo $0 >> "\(log.path)"; exec sleep 60' $i; done
+                echo finished >> "\(log.path)"
                 """
             let terminal = try TerminalSession(
                 ["bash", "-c", script], environment: ["CONCLAVE_SERVER": server.connectString, "PATH": "/usr/bin:/bin"])

@@ -110,7 +110,7 @@ struct OperatedToolTests {
             #expect(try String(contentsOfFile: log.path, encoding: .utf8) == "0 bad bad\n1 good good\n")
             #expect(try FileManager.default.attributesOfItem(atPath: file.path)[.posixPermissions] as? Int == 0o640)
             let refused = await tool.run(
-                "config", "get", "/c", "--output", FileManager.default.temporaryDirectory.path())
+                "config", "get", "/c", "--output", FileManager.default.temporaryDirectory.path)
             #expect(refused.status == 1 && refused.errors.contains("not a regular file"))
             file.remove()
             #expect(await tool.run("config", "get", "/c", "--output", link.path).errors.contains("dangling"))

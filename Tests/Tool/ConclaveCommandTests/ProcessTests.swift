@@ -70,7 +70,7 @@ struct ProcessTests {
     func daemon() async throws {
         let mark = StartMark()
         defer { mark.remove() }
-        let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \(mark.path); exec sleep 60' & exit 0"])
+        let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 60' & exit 0"])
         #expect(await job.ending() == .exited(0))
         // It lives on.
         #expect(Signals.send(.kill, to: try await mark.number()))

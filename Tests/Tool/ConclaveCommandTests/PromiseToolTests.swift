@@ -130,7 +130,7 @@ struct PromiseToolTests {
             started.remove()
             finish.remove()
         }
-        let script = started.command + "while ! test -e \(finish.path); do sleep 0.01; done; exit 7"
+        let script = started.command + "while ! test -e '\(finish.path)'; do sleep 0.01; done; exit 7"
         let running = Task { await tool.run("lock", "/l", "--session-timeout", "40s", "--", "sh", "-c", script) }
         try await started.wait()
         await server.stop()
@@ -155,7 +155,7 @@ struct PromiseToolTests {
             let folder = try TemporaryDirectory(prefix: "conclave-test")
             defer { folder.remove() }
             let script =
-                "cat > \(folder.path)/$CONCLAVE_FENCING_TOKEN; echo ${#CONCLAVE_ITEM} >> \(folder.path)/lengths"
+                "cat > '\(folder.path)'/$CONCLAVE_FENCING_TOKEN; echo ${#CONCLAVE_ITEM} >> '\(folder.path)'/lengths"
             let result = await tool.run("queue", "consume", "/q", "--count", "5", "--", "sh", "-c", script)
             #expect(result == .init(status: 0, output: "", errors: ""))
             let lengths = try String(contentsOfFile: folder.path + "/lengths", encoding: .utf8)

@@ -40,7 +40,7 @@ struct QuorumToolTests {
 
     @Test("Servers serve until the tool is interrupted, and what they hold stays in the given directory")
     func keepsData() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let first = try await runQuorumCommand("--servers", "1", "--data-dir", directory) { servers, _, _ in
             try await withZooKeeperClient(connectedTo: servers) { _ = try await $0.create("/kept") }
@@ -58,7 +58,7 @@ struct QuorumToolTests {
 
     @Test("The event of a server that finds corruption is shown, and its log has no reports")
     func corruption() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         _ = try await runQuorumCommand("--data-dir", directory) { _, _, _ in }
         let files = directory + "/1/version-2/"
@@ -103,7 +103,7 @@ struct QuorumToolTests {
         let pipe = try FileDescriptor.pipe()
         try pipe.read.setNonBlocking(false)
         try pipe.write.setNonBlocking(false)
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let tool = try ChildProcess(
             [executable, "quorum", "--base-port", "0", "--servers", "2", "--data-dir", directory], output: pipe.write)
@@ -144,7 +144,7 @@ struct QuorumToolTests {
 
     @Test("A folder of another server is not taken over")
     func otherFolder() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try FileManager.default.createDirectory(atPath: directory + "/1", withIntermediateDirectories: true)
         try "7\n".write(toFile: directory + "/1/myid", atomically: true, encoding: .utf8)
@@ -155,7 +155,7 @@ struct QuorumToolTests {
 
     @Test("A server that cannot start ends the others, and says why")
     func damaged() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try FileManager.default.createDirectory(atPath: directory + "/2/version-2", withIntermediateDirectories: true)
         // A damaged file would wait to be healed; a log with a wrong name keeps the server from starting.

@@ -11,7 +11,7 @@ struct StoredFileTests {
         .appending(path: "Vectors")
     private let tool = ToolFixture()
 
-    private func vector(_ name: String) -> String { vectors.appending(path: name).path() }
+    private func vector(_ name: String) -> String { vectors.appending(path: name).path }
 
     /// A copy with something changed, in a folder of its own.
     private func damaged(_ name: String, _ change: (inout Data) -> Void) throws -> String {
@@ -21,7 +21,7 @@ struct StoredFileTests {
         change(&data)
         let file = folder.appending(path: name)
         try data.write(to: file)
-        return file.path()
+        return file.path
     }
 
     private func remove(_ file: String) {

@@ -283,7 +283,7 @@ struct ToolEndToEndTests {
 
     @Test("A server starts, says so, stops when asked and refuses what cannot be")
     func server() async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let tool = ToolFixture()
         let running = Task { await tool.run("server", "--data-dir", directory, "--client-port", "0") }
@@ -311,12 +311,12 @@ struct ToolEndToEndTests {
         defer { try? FileManager.default.removeItem(at: file) }
         try Data("dataDir=/x\nclientPort=0\ntickTime=none\n".utf8).write(to: file)
         let tool = ToolFixture()
-        let bad = await tool.run("server", file.path())
-        #expect(bad.status == 1 && bad.errors.hasPrefix("conclave server: \(file.path()):3: tickTime=none: "))
-        let missing = await tool.run("server", file.path() + "-none")
+        let bad = await tool.run("server", file.path)
+        #expect(bad.status == 1 && bad.errors.hasPrefix("conclave server: \(file.path):3: tickTime=none: "))
+        let missing = await tool.run("server", file.path + "-none")
         #expect(missing.status == 1 && missing.errors.contains("No such file"))
         #expect(await tool.run("server").status == 2)
-        #expect(await tool.run("server", file.path(), "--data-dir", "/x").status == 2)
+        #expect(await tool.run("server", file.path, "--data-dir", "/x").status == 2)
     }
 
     @Test(
@@ -339,7 +339,7 @@ struct ToolEndToEndTests {
         try Data("dataDir=/x\nclientPort=0\nnothing=1\n".utf8).write(to: file)
         for (words, count) in [([], 2), (["--listen", "0.0.0.0"], 1)] {
             let (tool, parser) = (ToolFixture(), ArgumentParser(ServerTool.specification))
-            _ = try ServerTool.load(parser.parse([file.path()] + words), tool.context)
+            _ = try ServerTool.load(parser.parse([file.path] + words), tool.context)
             let warnings = tool.errors.take().split(separator: "\n")
             #expect(warnings.count == count && warnings[0].contains("unknown key nothing"), "\(warnings)")
         }

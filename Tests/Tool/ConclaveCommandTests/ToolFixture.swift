@@ -78,7 +78,7 @@ final class ByteSink: Console.Sink {
 
 /// A file by which a command in a test says that it runs.
 struct StartMark: Sendable {
-    let path = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+    let path = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
 
     /// What a shell script does to say so.
     var command: String { ": > '\(path)'; " }

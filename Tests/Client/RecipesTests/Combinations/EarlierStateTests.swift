@@ -14,7 +14,7 @@ struct EarlierStateTests {
         "Followers take the values of an ensemble that was set up anew, with lower zxids or the same",
         arguments: [1, 20])
     func setUpAnew(revisions: Int) async throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
         func start(_ name: String, times: Int) async throws -> ZooKeeperServer {
             let server = try await ZooKeeperServer.start(.temporary(dataDirectory: folder + "/" + name))

@@ -11,7 +11,7 @@ struct SweepingServer {
     let other: ZooKeeperClient
 
     static func run(_ body: (SweepingServer) async throws -> Void) async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         configuration.containerCheckIntervalMilliseconds = 20

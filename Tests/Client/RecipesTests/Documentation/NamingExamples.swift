@@ -130,7 +130,7 @@ struct NamingExamples {
     @Test("Configuration with history, answers and several keys")
     func configuration() async throws {
         try await Live.withEnsemble { ensemble in
-            let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path()
+            let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
             defer { try? FileManager.default.removeItem(atPath: file) }
             @Sendable func apply(_ limits: Limits) throws { if limits.rate > 99 { throw Done() } }
 

@@ -15,7 +15,7 @@ enum CountersNearTheEnd {
         let files = directory.appending(path: "version-2")
         try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
         try Data(snapshot(of: nodes)).write(to: files.appending(path: "snapshot.0"))
-        let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory.path()))
+        let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory.path))
         var clients: [ZooKeeperClient] = []
         var failure: (any Error)?
         do {

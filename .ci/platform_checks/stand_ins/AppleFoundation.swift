@@ -151,7 +151,7 @@ public class FileManager {
     public func createDirectory(atPath: String, withIntermediateDirectories: Bool) throws { fatalError() }
     public func createSymbolicLink(atPath: String, withDestinationPath: String) throws { fatalError() }
     public func destinationOfSymbolicLink(atPath: String) throws -> String { fatalError() }
-    public func copyItem(atPath: String, toPath: String) throws { fatalError() }
+    public func moveItem(atPath: String, toPath: String) throws { fatalError() }
     public func removeItem(at: URL) throws { fatalError() }
     public func removeItem(atPath: String) throws { fatalError() }
 }

@@ -10,14 +10,14 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data of earlier releases opens whole", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8", "e99d3c0"]
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62"]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
             path: "../../Vectors/releases/" + name)
         let folder = try TemporaryDirectory(prefix: "conclave")
         defer { folder.remove() }
-        try FileManager.default.copyItem(atPath: stored.standardized.path(), toPath: folder.path + "/copy")
+        try copyFolder(stored.standardized.path, to: folder.path + "/copy")
         try await body(folder.path + "/copy")
     }
 
@@ -77,7 +77,7 @@ struct ReleasedDataTests {
             try await quorum.kill(1)
             let directory = alone + "-ensemble/1"
             try FileManager.default.removeItem(atPath: directory + "/version-2")
-            try FileManager.default.copyItem(atPath: alone + "/version-2", toPath: directory + "/version-2")
+            try copyFolder(alone + "/version-2", to: directory + "/version-2")
             try await quorum.restart(1)
             try await alerts.next()
             #expect(try !quorum.isServing(1))
@@ -97,9 +97,61 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A backup")
-    func backup() async throws {
-        try await withCopy(of: "cdefad8/backup") { backup in
+    /// Returns what `conclave data show` prints for a directory, by the label of each row.
+    private func summary(of directory: String) async -> [String: String] {
+        let rows = await ToolFixture().run("data", "show", directory).output.split(separator: "\n").map {
+            $0.split(separator: "  ", maxSplits: 1).map { String($0.drop(while: \.isWhitespace)) }
+        }
+        return Dictionary(rows.map { ($0[0], $0.last ?? "") }) { $1 }
+    }
+
+    @Test("A history keeps its predecessor and its successor, and the server that continued alone serves its data")
+    func succession() async throws {
+        try await withCopy(of: "a745ac62/succeeded") { directory in
+            try await expectEverything(in: directory + "/1")
+            let (new, old) = (await summary(of: directory + "/1"), await summary(of: directory + "/2"))
+            let (newID, oldID) = (try #require(new["cluster id"]), try #require(old["cluster id"]))
+            #expect(newID != oldID && new["replaces"] == oldID && old["replaced by"]?.hasPrefix(newID) == true)
+        }
+    }
+
+    @Test("A member that has given up its data fetches it from the other members, and keeps its old files")
+    func givenUp() async throws {
+        try await withCopy(of: "a745ac62") { release in
+            try FileManager.default.removeItem(atPath: release + "/ensemble/3")
+            try FileManager.default.moveItem(atPath: release + "/succeeded/3", toPath: release + "/ensemble/3")
+            // The marker goes at the first start that finds data again.
+            for _ in 1...2 {
+                let quorum = try await LocalQuorum.start(dataDirectory: release + "/ensemble")
+                await expectEverything(at: try quorum.connectString(of: 3))
+                await quorum.stop()
+            }
+            let names = try FileManager.default.subpathsOfDirectory(atPath: release + "/ensemble/3/version-2")
+            #expect(names.contains("conclave.replaced/1/conclave.history") && !names.contains("conclave.given-up"))
+        }
+    }
+
+    @Test(
+        "A decision that a release has recorded takes effect at the next start",
+        arguments: ["continue-alone", "give-up", "accept-loss"])
+    func decision(_ decision: String) async throws {
+        try await withCopy(of: "a745ac62") { release in
+            let directory = release + (decision == "continue-alone" ? "/ensemble/1" : "/alone")
+            let marker = "/conclave." + decision
+            try FileManager.default.moveItem(atPath: release + "/decisions" + marker, toPath: directory + marker)
+            let before = await summary(of: directory)
+            #expect(before["at the next start"]?.hasPrefix(decision + ": ") == true)
+            try await ZooKeeperServer.start(.temporary(dataDirectory: directory)).stop()
+            let after = await summary(of: directory)
+            #expect(after["at the next start"] == "no decision is pending")
+            #expect((after["cluster id"] == before["cluster id"]) == (decision == "accept-loss"))
+            if decision != "give-up" { try await expectEverything(in: directory) }
+        }
+    }
+
+    @Test("A backup is intact and can be restored", arguments: ["cdefad8", "a745ac62"])
+    func backup(release: String) async throws {
+        try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)
             #expect(await ToolFixture().run("restore", backup, backup + "-restored").errors == "")
             try await expectEverything(in: backup + "-restored")

@@ -1,0 +1,51 @@
+import Foundation
+import RecipesEmbedded
+import TestLanes
+import Testing
+
+/// The data directories that the example `embedded-service` of a release has written, in `Vectors/releases`.
+@Suite("Embedded members of earlier releases", .live)
+struct ReleasedMembersTests {
+    /// Gives the replicas copies of the stored directories.
+    ///
+    /// - Parameter movesPorts: whether the stored member lists get the replicas' ports in place of the example's.
+    private func copyDirectories(to replicas: Replicas, movesPorts: Bool) throws {
+        let stored = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "../../Vectors/releases/a745ac62/embedded").standardized.path
+        let ports = try replicas.members.map { try #require(Int($0.split(separator: ":")[1])) }
+        for index in ports.indices {
+            try copyFolder("\(stored)/\(index + 1)", to: replicas.directory(index))
+            guard movesPorts else { continue }
+            let file = replicas.directory(index) + "/conclave.servers"
+            // The example's members have the three ports from 7110, 7120 and 7130.
+            let list = try String(contentsOfFile: file, encoding: .utf8).replacing(/:71([1-3])([0-2])/) { match in
+                ":\(ports[(Int(match.1) ?? 1) - 1] + (Int(match.2) ?? 0))"
+            }
+            try list.write(toFile: file, atomically: false, encoding: .utf8)
+        }
+    }
+
+    @Test("Two members resume the ensemble with its nodes, and the third joins them")
+    func resume() async throws {
+        try await Replicas.run { replicas in
+            try copyDirectories(to: replicas, movesPorts: true)
+            // Members without data would wait for the third one.
+            let client = try await replicas.start(0)
+            try await replicas.start(1)
+            try await replicas.untilReady()
+            let names = try await client.session.children(of: "/").names
+            #expect(names.contains("billing"))
+            try await replicas.start(2)
+            try await replicas.untilReady()
+        }
+    }
+
+    @Test("A member refuses a list that differs from the stored one")
+    func otherMembers() async throws {
+        try await Replicas.run { replicas in
+            try copyDirectories(to: replicas, movesPorts: false)
+            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0) }
+            #expect(error?.code == .badConfiguration && error?.message.contains("conclave.servers") == true)
+        }
+    }
+}

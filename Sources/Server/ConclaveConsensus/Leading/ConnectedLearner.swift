@@ -48,6 +48,9 @@ struct ConnectedLearner: Sendable {
     private(set) var knowsEpochs = true
     /// Whether the learner supports history ids, which it shows by reporting its id or the lack of one.
     var knowsIDs = false
+    /// Whether the learner is known to sync its history before it stores the epoch. Apache's servers do so only from
+    /// 3.8.5 and 3.9.2 on, and do not tell their version.
+    var storesHistoryBeforeEpoch = false
     /// The newest transaction in the learner's log when it connected.
     var lastZxid = Zxid.zero
     /// The first packet of a learner that has lost data. It is held until a quorum confirms that this server still led

@@ -341,10 +341,11 @@ package struct LeaderMachine: Sendable {
             supporters.insert(voter)
         }
         learners[slot].lastZxid = lastZxid
+        learners[slot].storesHistoryBeforeEpoch = ack.history != nil
         learners[slot].enter(.epochAcknowledged, now: now)
         if isOpen {
             considerEpochAcks(now: now)
-        } else if maySynchronise, !isAhead(slot) {
+        } else if maySynchronise(slot), !isAhead(slot) {
             synchronise(slot, now: now)
         }
     }
@@ -361,15 +362,20 @@ package struct LeaderMachine: Sendable {
         synchroniseWaiting(now: now)
     }
 
+    /// Whether a learner may get NEWLEADER now. It may store the epoch at the same time as this leader only if it is
+    /// known to store the history first.
+    ///
     /// A leader that is a quorum by itself settles the id of its history alone, so learners must not get that id before
     /// it is durable. Such a leader does not wait for them, so the delay costs clients nothing.
-    private var maySynchronise: Bool {
-        phase > .awaitingAcks || supporters.contains(options.myID) || !quorum.decidesWithLeader { _ in false }
+    private func maySynchronise(_ slot: Int) -> Bool {
+        if phase > .awaitingAcks || supporters.contains(options.myID) { return true }
+        return learners[slot].storesHistoryBeforeEpoch && !quorum.decidesWithLeader { _ in false }
     }
 
     private mutating func synchroniseWaiting(now: Instant) {
-        guard maySynchronise else { return }
-        for slot in learners.indices where learners[slot].stage == .epochAcknowledged { synchronise(slot, now: now) }
+        for slot in learners.indices where learners[slot].stage == .epochAcknowledged && maySynchronise(slot) {
+            synchronise(slot, now: now)
+        }
     }
 
     /// The current epoch is durable, so the leader's log is now the initial history of the epoch.
@@ -422,7 +428,14 @@ package struct LeaderMachine: Sendable {
     /// Chooses how a learner catches up (DIFF, TRUNC or SNAP), and starts sending.
     private mutating func synchronise(_ slot: Int, now: Instant) {
         let last = learners[slot].lastZxid
-        let plan = SyncPlan(learner: last, lastProcessed: tracker.lastCommitted, log: history, options: options)
+        var plan = SyncPlan(learner: last, lastProcessed: tracker.lastCommitted, log: history, options: options)
+        // Until a quorum has this epoch, a voter that stored the epoch without its history could win the next election
+        // and drop committed transactions (ZOOKEEPER-4643). Every release of Apache's syncs a snapshot before the epoch.
+        if phase == .awaitingAcks, voter(slot) != nil, !learners[slot].storesHistoryBeforeEpoch,
+            plan.sendsTransactions(of: history)
+        {
+            plan = .snapshot
+        }
         if learners[slot].isObserver, let limit = learners.exceededSyncLimit(plan, options) {
             return drop(slot, .tooManySyncs(limit))
         }

@@ -40,6 +40,15 @@ package enum SyncPlan: Equatable, Sendable {
         }
     }
 
+    /// Whether the plan sends single transactions that the learner lacks.
+    func sendsTransactions(of log: CommittedLog) -> Bool {
+        switch self {
+        case .difference(let offset), .truncate(_, let offset): offset < log.count
+        case .history: true
+        case .snapshot: false
+        }
+    }
+
     /// Chooses the plan for a learner whose last zxid is within the range of the in-memory log.
     private static func fromMemory(_ learner: Zxid, _ log: CommittedLog) -> SyncPlan {
         let next = log.offset(behind: learner)

@@ -91,8 +91,11 @@ struct LeaderHarness {
         return link
     }
 
-    mutating func ackEpoch(_ link: LinkID, current: Int64?, last: Zxid) {
-        deliver(QuorumPacket(.ackEpoch, zxid: last, data: AckEpoch(currentEpoch: current).data), on: link)
+    /// - Parameter isApache: whether the packet lacks the history id, by which Conclave's learners are recognised.
+    mutating func ackEpoch(_ link: LinkID, current: Int64?, last: Zxid, isApache: Bool = false) {
+        var ack = AckEpoch(currentEpoch: current)
+        if !isApache { ack.history = .unnamed }
+        deliver(QuorumPacket(.ackEpoch, zxid: last, data: ack.data), on: link)
     }
 
     mutating func ack(_ link: LinkID, _ zxid: Zxid) { deliver(QuorumPacket(.ack, zxid: zxid), on: link) }
